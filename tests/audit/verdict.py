@@ -412,3 +412,23 @@ def summary(events):
             f"{len(books.events['call'])} calls, {len(books.events['charge'])} charges, "
             f"{len(forgotten)} orders in lost commits\n  rows: {dict(rows)}\n"
             f"  faults: {', '.join(f'{count} {name}' for name, count in fired.items())}")
+
+
+def figures(events):
+    """The names of the faults, and the other counts of totals()."""
+    counts = collections.Counter(event["event"] for event in events)
+    return ([event["name"] for event in events if event["event"] == "fault"],
+            {"minutes": events[-1]["at"] / 60, "orders": counts["order"], "calls": counts["call"],
+             "charges": counts["charge"]})
+
+
+def totals(successes, each_figures):
+    """One line for several seeds."""
+    fired, sums = collections.Counter(), collections.Counter()
+    for names, counts in each_figures:
+        fired.update(names)
+        sums.update(counts)
+    return (f"totals: {len(successes)} seeds, {successes.count(False)} failed, "
+            + "".join(f"{count:.0f} {name}, " for name, count in sums.items())
+            + f"{fired.total()} faults: "
+            + ", ".join(f"{count} {name}" for name, count in fired.most_common()))
