@@ -69,11 +69,17 @@ def workers(site, chance):
         if "payonce-worker" in p.title and not (is_picky and "idle" in p.title)]
 
 
+def worker_facts(site, victim):
+    """A process with a session of its own may be on any host."""
+    names = [host.name for host in site.hosts if victim.session in host.sessions]
+    return {"target": victim.title, "host": names[0] if names else None}
+
+
 @fault("worker")
 def kill_worker(site, chance):
     for victim in processes.freeze(choose(chance, workers(site, chance))):
         processes.send(victim, signal.SIGKILL)
-        return {"target": victim.title, "senders": senders([victim])}
+        return worker_facts(site, victim) | {"senders": senders([victim])}
     return None
 
 
@@ -82,7 +88,8 @@ def pause_worker(site, chance):
     seconds = a_while(site, chance)
     for victim in pause(choose(chance, workers(site, chance)), seconds):
         # The supervisor kills a worker that is silent for a lease.
-        return {"target": victim.title, "senders": senders([victim] * (seconds > site.lease / 2))}
+        is_long = seconds > site.lease / 2
+        return worker_facts(site, victim) | {"senders": senders([victim] * is_long)}
     return None
 
 

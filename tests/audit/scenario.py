@@ -20,6 +20,11 @@ ROWS = """SELECT id, kind, status, reason, detail, input, result, files_host, re
     extract(epoch FROM submit_started_at) AS marked, extract(epoch FROM parked_at) AS parked,
     ARRAY(SELECT parent FROM payonce.task_dep WHERE child = id) AS parents
     FROM payonce.generation_task WHERE %s OR finished_at IS NULL ORDER BY id"""
+TRANSITIONS = """SELECT t.id, t.kind, e.to_status AS status, e.reason, e.host,
+    extract(epoch FROM e.at) AS logged,
+    ARRAY(SELECT parent FROM payonce.task_dep WHERE child = t.id) AS parents
+    FROM payonce.generation_task t JOIN payonce.task_event e ON e.task_id = t.id
+    WHERE t.requeues > 0 AND t.updated_at > now() - interval '20 seconds'"""
 
 
 def in_background(function):
@@ -64,6 +69,35 @@ def watch_limits(site):
             WHERE l.expires_at > clock_timestamp() AND t.lease_expires_at = 'infinity'
             GROUP BY 1, 2 HAVING count(*) > {CONCURRENCY}""") or []:
             site.history.add("over_limit", **row)
+        time.sleep(0.2)
+
+
+def watch_requeues(site):
+    """Copies the events of requeued tasks as they appear, since a failover may lose them."""
+    names, seen = {host.id(): host.name for host in site.hosts}, set()
+    while True:
+        for row in site.db.try_rows(TRANSITIONS) or []:
+            if (key := (row["id"], row["logged"])) not in seen:
+                seen.add(key)
+                site.history.add("transition", **row | {
+                    "host": names.get(row["host"]), "logged": row["logged"] - site.history.epoch})
+        time.sleep(0.3)
+
+
+def watch_detached(site):
+    """Notes the calls whose callers are to get a task number.  "began" precedes that commit.
+
+    With a release that lacks the column, the first query ends this thread.
+    """
+    seen, began = set(), 0
+    while True:
+        now = site.history.now()
+        rows = site.db.try_rows("SELECT task_id FROM payonce.call WHERE is_detached")
+        if rows is not None:
+            for task in {row["task_id"] for row in rows} - seen:
+                seen.add(task)
+                site.history.add("detached", task=task, began=began)
+            began = now
         time.sleep(0.2)
 
 
@@ -136,7 +170,8 @@ def run(site, seed, names, seconds, sdk, density):
 
     history.add("phase", name="faults")
     orders = in_background(traffic.run)
-    in_background(lambda: watch_limits(site))
+    for watch in watch_limits, watch_requeues, watch_detached:
+        in_background(lambda watch=watch: watch(site))
     lanes = [in_background(lane) for lane in faults.lanes(site, seed, names, seconds, density)]
     time.sleep(seconds)
     for lane in lanes:
@@ -153,7 +188,7 @@ def run(site, seed, names, seconds, sdk, density):
     # The verdict excuses results that only the destroyed disk has, so there should be few.
     processes.poll(lambda: not has_backlog(site), 3 * site.lease, interval=0.2)
     dead = chance.choice(site.hosts)
-    dead_id, began = (dead.dir / "state/host_id").read_text().strip(), history.now()
+    dead_id, began = dead.id(), history.now()
     history.add("fault", name="destroy-host", lane="host", host=dead.name, began=began,
                 senders=faults.senders(dead.destroy()))
     balancer.remove(dead)

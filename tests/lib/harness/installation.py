@@ -68,6 +68,10 @@ class Host:
     def payonce(self, *words, check=True):
         return processes.run(*self.command(*words), check=check)
 
+    def id(self):
+        """Its name in the database."""
+        return (self.dir / "state/host_id").read_text().strip()
+
     def is_running(self):
         return self.supervisor is not None and self.supervisor.poll() is None
 
