@@ -41,18 +41,35 @@
 	"fault IS NULL THEN status::text ELSE 'unusable' END) ORDER BY " \
 	"rank, line, task_id LIMIT 61 OFFSET 60 * ($2::bigint - 1)"
 
+#define TABLE_BYTES	"SELECT sum(pg_total_relation_size(oid)) FROM "	\
+			"pg_class WHERE relkind = 'r' AND "		\
+			"relnamespace = 'payonce'::regnamespace"
+
+/* The parameters of a cost report, in the order of spend_query(). */
+#define SPEND_FILTERS							\
+	"WHERE ($1::date IS NULL OR day >= $1) "			\
+	"AND ($2::date IS NULL OR day <= $2) "				\
+	"AND ($3::bigint IS NULL OR job_id = $3) "			\
+	"AND ($4::text IS NULL OR kind = $4) "				\
+	"AND ($5::text IS NULL OR provider = $5) "			\
+	"AND ($6::text IS NULL OR model = $6) "				\
+	"AND ($7::text IS NULL OR customer = $7) "
+
 extern const char	sql_answer_fields[];
 extern const char	sql_answer_rows[];
 extern const char	sql_batch_parked[];
 extern const char	sql_batch_poll[];
 extern const char	sql_batch_problems[];
 extern const char	sql_batch_projection[];
+extern const char	sql_disk_retention[];
+extern const char	sql_disk_use[];
 extern const char	sql_job_counts[];
 extern const char	sql_job_list[];
 extern const char	sql_job_tiles[];
 extern const char	sql_job_waits[];
 extern const char	sql_run_calls[];
 extern const char	sql_search_tasks[];
+extern const char	sql_spend_resent[];
 extern const char	sql_token_totals[];
 
 #endif

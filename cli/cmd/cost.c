@@ -175,7 +175,7 @@ attempts_table(const struct cli *cli, const PGresult *res)
 static int
 resent_tell(struct cli *cli, const char *const *params)
 {
-	PGresult	*res = db_query(cli, spend_resent_sql, SPEND_PARAMS,
+	PGresult	*res = db_query(cli, sql_spend_resent, SPEND_PARAMS,
 			    params);
 	char		 money[64];
 

@@ -8,9 +8,6 @@
 #include "common/opts/opts.h"
 #include "sql/queries.h"
 
-#define TABLE_BYTES	"SELECT sum(pg_total_relation_size(oid)) FROM "	\
-			"pg_class WHERE relkind = 'r' AND "		\
-			"relnamespace = 'payonce'::regnamespace"
 #define HOST_STATE	"CASE WHEN " HOST_IS_ALIVE " THEN 'alive' "	\
 			"WHEN left_at IS NULL THEN 'silent' "		\
 			"ELSE 'stopped' END"

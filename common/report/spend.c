@@ -9,6 +9,7 @@
 #include "common/text.h"
 #include "common/sheet/sheet.h"
 #include "common/opts/when.h"
+#include "sql/queries.h"
 
 enum { COLUMNS_MAX = 32 };
 
@@ -16,14 +17,6 @@ enum { COLUMNS_MAX = 32 };
 #define ATTEMPTS							\
     "(SELECT *, (at AT TIME ZONE 'UTC')::date AS day, 1 AS attempts, "	\
     "(spent + at_risk IS NULL)::int AS unpriced FROM payonce.attempt_cost) a "
-#define FILTERS								\
-    "WHERE ($1::date IS NULL OR day >= $1) "				\
-    "AND ($2::date IS NULL OR day <= $2) "				\
-    "AND ($3::bigint IS NULL OR job_id = $3) "				\
-    "AND ($4::text IS NULL OR kind = $4) "				\
-    "AND ($5::text IS NULL OR provider = $5) "				\
-    "AND ($6::text IS NULL OR model = $6) "				\
-    "AND ($7::text IS NULL OR customer = $7) "
 
 static const struct spend_group	groups[SPEND_GROUPS] = {
 	{ "kind", "kind", "KIND", "-" },
@@ -35,21 +28,12 @@ static const struct spend_group	groups[SPEND_GROUPS] = {
 	{ "job", "job_id", "JOB", "no job" },
 };
 
-const char	spend_resent_sql[] =
-    "SELECT actor, currency, count(*) AS attempts, sum(cost) AS cost FROM "
-    "(SELECT p.superseded_by AS actor, coalesce(p.currency, 'USD') AS "
-    "currency, coalesce(p.cost_actual, p.resend_cost) AS cost, "
-    "(p.submit_started_at AT TIME ZONE 'UTC')::date AS day, t.job_id, t.kind, "
-    "p.provider, p.model, t.customer FROM payonce.past_attempt p JOIN "
-    "payonce.generation_task t ON t.id = p.task_id WHERE p.resend_scope IS NOT "
-    "NULL) a " FILTERS "GROUP BY 1, 2 ORDER BY 1, 2";
-
 static const char	attempts_sql[] =
     "SELECT to_char(at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') AS "
     "time_utc, task_id, attempt, status::text, kind, provider, model, "
     "customer, job_id, request_id, coalesce(currency, 'USD') AS currency, "
     "CASE WHEN unpriced = 0 THEN spent END AS spent, estimated, at_risk "
-    "FROM " ATTEMPTS FILTERS "ORDER BY at, task_id, attempt";
+    "FROM " ATTEMPTS SPEND_FILTERS "ORDER BY at, task_id, attempt";
 
 static bool
 has_group(const struct spend *s, const char *name)
@@ -180,7 +164,8 @@ spend_query(const struct spend *s, enum spend_form form,
 	    " AS month, " SPEND_SUM("true") " AS spent, sum(estimated) AS "
 	    "estimated, " SPEND_AT_RISK " AS at_risk FROM (SELECT *, "
 	    "to_char(day, 'YYYY-MM') AS period, coalesce(currency, 'USD') AS "
-	    "money FROM %s" FILTERS ") p GROUP BY GROUPING SETS ((%s, money)%s)"
+	    "money FROM %s" SPEND_FILTERS ") p "
+	    "GROUP BY GROUPING SETS ((%s, money)%s)"
 	    " HAVING " SPEND_EXISTS ") s) m ORDER BY currency, is_total, %s%s",
 	    by, is_report ? "is_total, attempts, unpriced, today, month" :
 	    "attempts, unpriced", is_report && strcmp(by, "kind") == 0 ?

@@ -41,9 +41,6 @@ enum spend_form {
 	SPEND_ATTEMPTS		/* one row per attempt */
 };
 
-/* What standing decisions may have cost; it takes the parameters of a query. */
-extern const char	spend_resent_sql[];
-
 /* Both return false with a message in error.  names: "customer,model". */
 bool	spend_group_by(struct spend *, const char *names);
 bool	spend_period(struct spend *, const char *month, const char *since,
