@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#include "common/statedir/locate.h"
 #include "console/console.h"
 #include "common/server/download.h"
 #include "common/server/service.h"
@@ -324,8 +323,8 @@ task_page(struct page *p)
 
 /* The response as the row has it, or the file that it was moved to. */
 static const char	response_sql[] =
-    "SELECT result AS text, substring(result->>'output' FROM "
-    "'^" ARTIFACT_MARK "(.*/' || id || '[.][0-9]+/answer[^/]*)$') AS path, "
+    "SELECT result AS text, CASE jsonb_typeof(result->'output') WHEN 'string' "
+    "THEN payonce.response_file(result->'output', id) END AS path, "
     "id || '.json' AS filename FROM payonce.generation_task "
     "WHERE id = $1::bigint";
 

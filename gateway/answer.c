@@ -34,7 +34,7 @@ put_result(struct evbuffer *out, const PGresult *res, int row,
 		return evbuffer_add(out, stream, strlen(stream)) == 0 ? 200 :
 		    503;
 	path = response_path(stream_path != NULL ? stream_path : json,
-	    db_text(res, row, "task_id"), files);
+	    db_i64(res, row, "task_id", 0), files);
 	if (path != NULL)
 		*ret_type = artifact_type_of(path);
 	is_whole = path != NULL ? put_whole(out, path, files) :
@@ -101,8 +101,8 @@ static bool
 read_output(const PGresult *res, int row, const char *files, struct buf *ret)
 {
 	const char	*json = db_text(res, row, "output");
-	char		*path = response_path(json, db_text(res, row,
-			    "task_id"), files);
+	char		*path = response_path(json, db_i64(res, row,
+			    "task_id", 0), files);
 	char		*text = NULL;
 	struct stat	 st;
 	int		 fd = service_open_file(files, path, &st);

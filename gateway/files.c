@@ -89,25 +89,12 @@ is_here(const char *files, const char *path, struct stat *ret)
 	return fd != -1 && close(fd) == 0;
 }
 
-/* Whether a path ends in "/TASK.ATTEMPT/answer.EXT". */
-static bool
-is_response_file(const char *path, const char *task)
-{
-	const char	*name = strrchr(path, '/');
-	const char	*dir = name != NULL ?
-			    memrchr(path, '/', (size_t)(name - path)) : NULL;
-
-	return dir != NULL && strncmp(name, "/answer.", 8) == 0 &&
-	    strncmp(dir + 1, task, strlen(task)) == 0 &&
-	    dir[1 + strlen(task)] == '.';
-}
-
 /*
  * The file of the whole response if the output refers to it, to be freed, or
  * NULL.  A text that names this file does no harm: the file contains that text.
  */
 char *
-response_path(const char *json, const char *task, const char *files)
+response_path(const char *json, int64_t task, const char *files)
 {
 	struct stat	 st;
 	const char	*at = json;
@@ -115,8 +102,10 @@ response_path(const char *json, const char *task, const char *files)
 	char		*path;
 
 	while (json != NULL && jtext_next_string(&at, &string)) {
+		if (locate_response(string, (uint64_t)task, 0).at == NULL)
+			continue;
 		path = marked_path(string);
-		if (path != NULL && is_response_file(path, task) &&
+		if (path != NULL &&
 		    (string.at == json || is_here(files, path, &st)))
 			return path;
 		mem_free(path);

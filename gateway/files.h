@@ -6,7 +6,7 @@
 
 #include "gateway/gateway.h"
 
-char	*response_path(const char *json, const char *task, const char *files);
+char	*response_path(const char *json, int64_t task, const char *files);
 bool	 put_json(struct evbuffer *, const char *json, const char *files,
 	    const PGresult *, int row, const struct provider *);
 bool	 put_whole(struct evbuffer *, const char *path, const char *files);

@@ -63,6 +63,7 @@ extern const char	sql_batch_problems[];
 extern const char	sql_batch_projection[];
 extern const char	sql_disk_retention[];
 extern const char	sql_disk_use[];
+extern const char	sql_fetch_files[];
 extern const char	sql_job_counts[];
 extern const char	sql_job_list[];
 extern const char	sql_job_tiles[];

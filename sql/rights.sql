@@ -90,7 +90,7 @@ GRANT EXECUTE ON FUNCTION payonce.expire_tasks, payonce.expire_content,
     payonce.purge_records, payonce.purge_deleted
     TO payonce_supervisor, payonce_operator;
 GRANT EXECUTE ON FUNCTION payonce.host_disk TO payonce_supervisor;
-GRANT EXECUTE ON FUNCTION payonce.tokens_of
+GRANT EXECUTE ON FUNCTION payonce.tokens_of, payonce.response_file
     TO payonce_app, payonce_supervisor, payonce_operator, payonce_reader;
 
 GRANT EXECUTE ON FUNCTION payonce.run_take, payonce.run_close, payonce.run_report,

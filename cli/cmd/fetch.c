@@ -23,19 +23,6 @@
 #include "common/server/service.h"
 #include "common/transfer/store.h"
 
-/* The response file and the recording have no checksum, and may be absent. */
-static const char	files_sql[] =
-    "SELECT t.id || '.' AS prefix, f.* FROM payonce.generation_task t, "
-    "LATERAL (SELECT a->>'path' AS path, a->>'sha256' AS sha256, NULL AS name "
-    "FROM jsonb_path_query(t.result, '$.artifacts[*]') a WHERE a ? 'store_url' "
-    "UNION ALL SELECT substring(t.result::text FROM '\"" ARTIFACT_MARK
-    "([^\"]*/' "
-    "|| t.id || '[.][0-9]+/answer[.]\\w+)\"'), NULL, NULL UNION ALL SELECT "
-    "NULL, NULL, t.id || '.' || t.attempt || '" RECORDING_SUFFIX "' "
-    "WHERE NOT $2) f WHERE t.id = ANY (CASE WHEN $2 THEN ARRAY(SELECT parent "
-    "FROM payonce.task_dep WHERE child = $1) ELSE ARRAY[$1::bigint] END) "
-    "AND t.status = 'SUCCEEDED'";
-
 /* Returns the HTTP status, or 0.  The file appears whole or not at all. */
 static int
 download(const struct store_access *store, const char *name, const char *path,
@@ -191,8 +178,8 @@ cmd_fetch(struct cli *cli, int argc, char **argv)
 	if (cli->conf == NULL || cli->conf->store.url == NULL)
 		return cli_usage(cli, "it needs a configuration with a store "
 		    "{ } section, -c FILE");
-	res = db_query(cli, files_sql, 2, (const char *[]){ argv[0],
-	    is_for_step ? "t" : "f" });
+	res = db_query(cli, sql_fetch_files, 3, (const char *[]){ argv[0],
+	    is_for_step ? "t" : "f", RECORDING_SUFFIX });
 	rc = EXIT_CODE_FAILED;
 	if (PQntuples(res) > 0)
 		rc = fetch_all(cli, res, is_for_step);

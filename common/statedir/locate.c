@@ -26,21 +26,27 @@ locate_artifact(const char *path)
 }
 
 struct jtext
-locate_response(const char *result, uint64_t task, uint64_t attempt)
+locate_response(struct jtext json, uint64_t task, uint64_t attempt)
 {
 	static const char	 mark[] = "\"" ARTIFACT_MARK;
-	const char		*at, *end = result, *name;
-	char			 own[80];
+	const char		*at, *end = json.at, *name;
+	char			 dir[80];
+	size_t			 len;
 
-	(void)snprintf(own, sizeof(own), "/artifacts/%llu.%llu/answer.",
-	    (unsigned long long)task, (unsigned long long)attempt);
-	while ((at = strstr(end, mark)) != NULL &&
-	    (end = strchr(at + 1, '"')) != NULL) {
-		name = memmem(at, (size_t)(end - at), own, strlen(own));
-		if (name == NULL)
+	len = (size_t)snprintf(dir, sizeof(dir), "/artifacts/%llu.",
+	    (unsigned long long)task);
+	if (attempt > 0)
+		len += (size_t)snprintf(dir + len, sizeof(dir) - len, "%llu",
+		    (unsigned long long)attempt);
+	while ((at = memmem(end, json.len - (size_t)(end - json.at), mark,
+	    strlen(mark))) != NULL && (end = strchr(at + 1, '"')) != NULL) {
+		if ((name = memmem(at, (size_t)(end - at), dir, len)) == NULL)
 			continue;
-		name += strlen(own) - strlen("answer.");
-		if (name + strcspn(name, "/\\\"") == end)
+		name += len;
+		if (attempt == 0)
+			name += strspn(name, "0123456789");
+		if (strncmp(name++, "/answer.", 8) == 0 &&
+		    name + strcspn(name, "/\\\"") == end)
 			return (struct jtext){ name, (size_t)(end - name) };
 	}
 	return (struct jtext){ 0 };

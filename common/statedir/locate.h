@@ -17,10 +17,11 @@
  */
 const char	*locate_artifact(const char *path);
 /*
- * The name, such as "answer.json", by which a result refers to the response
- * file of that attempt.  It points into the result; at is NULL without one.
+ * The name, such as "answer.json", by which a result or a part of it refers to
+ * the response file of that attempt, or with 0 of any.  It points into the text;
+ * at is NULL without one.  In SQL this is response_file().
  */
-struct jtext	 locate_response(const char *result, uint64_t task,
+struct jtext	 locate_response(struct jtext json, uint64_t task,
 		    uint64_t attempt);
 /* The command that was installed with this program, to be freed, or NULL. */
 char		*locate_command(void);

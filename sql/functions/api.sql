@@ -163,12 +163,7 @@ DECLARE
 BEGIN
 	IF jsonb_typeof(t.result->'output') = 'string'
 	    OR NOT t.result ? 'has_literals' THEN
-		SELECT m[1] INTO v_path FROM jsonb_path_query(t.result->'output',
-		    'strict $.** ? (@ starts with $mark)',
-		    jsonb_build_object('mark', payonce.file_mark())) s,
-		    regexp_match(s #>> '{}', '^' || payonce.file_mark() || '(.*)') m
-		 WHERE substring(m[1] FROM '/artifacts/(\d[\d.]*/.*)')
-		    ~ format('^%s[.]\d+/answer[.]\w+$', t.id);
+		v_path := payonce.response_file(t.result->'output', t.id);
 	END IF;
 	IF v_path IS NULL OR v_files @> jsonb_build_array(
 	    jsonb_build_object('path', v_path)) THEN

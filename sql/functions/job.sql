@@ -129,8 +129,8 @@ BEGIN
 			IF v_n IS NOT NULL
 			    OR p_result->'output' = to_jsonb(v_text)
 			    OR (p_is_paid AND NOT p_result ? 'has_literals'
-			    AND v_text ~ ('/' || p_parent ||
-			    '[.][0-9]+/answer[.]')) THEN
+			    AND payonce.response_file(to_jsonb(v_text), p_parent)
+				IS NOT NULL) THEN
 				RETURN 'lies in a file; "as": "file" takes a '
 				    'file';
 			END IF;

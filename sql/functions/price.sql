@@ -8,11 +8,12 @@
 --   4. p_guess, any other amount from the list.  It is evaluated only if needed.
 -- No row: unknown.  Without the last two arguments: an ordinary task of the kind.
 -- write() asks for each mark.  So this has neither SECURITY DEFINER nor SET, and
--- the planner puts the query into that of its caller, who has the rights.
+-- the planner puts the query into that of its caller, who has the rights.  It is
+-- PARALLEL UNSAFE, so the branches of UNION ALL run in their order.
 CREATE OR REPLACE FUNCTION payonce.price_of(p_kind text, p_model text,
     p_firm numeric DEFAULT NULL, p_guess numeric DEFAULT NULL)
 RETURNS TABLE (price numeric, currency text, based_on text)
-LANGUAGE sql STABLE AS $$
+LANGUAGE sql STABLE PARALLEL UNSAFE AS $$
 	SELECT p_firm, 'USD', 'the price list'
 	 WHERE p_firm > 0 AND NOT EXISTS (SELECT FROM payonce.kind k
 		WHERE k.kind = p_kind AND k.estimate IS NOT NULL)
@@ -41,17 +42,18 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET plan_cache_mode = force_generic_plan
 AS $$
 DECLARE
-	v_provider	text;
-	v_model		text;
-	v_list		record;
+	v_listed	numeric;
+	v_is_firm	boolean;
 BEGIN
 	model := coalesce($3, (payonce.own_model($1, NULL, $2)).model);
-	SELECT k.provider, coalesce($3, k.model) INTO v_provider, v_model
-	  FROM payonce.kind k WHERE k.kind = $1;
-	v_list := payonce.list_estimate(v_provider, v_model, $2);
+	-- The list is slow to search, and loses against the kind's estimate.
+	SELECT l.cost, l.is_firm AND $2 IS NOT NULL INTO v_listed, v_is_firm
+	  FROM payonce.kind k,
+	       payonce.list_estimate(k.provider, coalesce($3, k.model), $2) l
+	 WHERE k.kind = $1 AND k.estimate IS NULL;
 	SELECT p.price, p.currency, p.based_on INTO cost, currency, based_on
-	  FROM payonce.price_of($1, $3, CASE WHEN v_list.is_firm
-		AND $2 IS NOT NULL THEN v_list.cost END, v_list.cost) p;
+	  FROM payonce.price_of($1, $3, CASE WHEN v_is_firm THEN v_listed END,
+		v_listed) p;
 END $$;
 
 -- learn_prices() is part of add_up_spend(): averages of the last month, from

@@ -588,7 +588,7 @@ complete(struct super *super, struct task *t)
 	if (super->conf->store.url == NULL || t->mode == ASSIGN_STORE ||
 	    len < sizeof(no_files) ||
 	    (strcmp(result + len - sizeof(no_files) + 1, no_files) == 0 &&
-	    locate_response(result, (uint64_t)t->id,
+	    locate_response((struct jtext){ result, len }, (uint64_t)t->id,
 	    (uint64_t)t->attempt).at == NULL)) {
 		INJECT("super.completing");
 		put(super, t, OP_DONE);

@@ -228,7 +228,7 @@ static int
 store_list_extras(struct store_task *t)
 {
 	const struct job *j = &t->job;
-	const struct jtext name = locate_response(buf_text(&t->result), j->task,
+	const struct jtext name = locate_response(jtext_of(&t->result), j->task,
 	    j->attempt);
 	char *dir = artifact_dir(t->w->state_dir, j->task, j->attempt);
 	int rc = dir == NULL ? PO_ENOMEM : store_add_extra(t,

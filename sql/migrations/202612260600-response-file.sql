@@ -1,0 +1,1 @@
+-- Functions only: response_file() is new.
