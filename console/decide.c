@@ -14,6 +14,7 @@
 #include "common/conf/conf.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "provider/forward.h"
 #include "provider/provider.h"
 
 enum { IDS_MAX = 4 << 20, FEW = 5 };
@@ -33,7 +34,7 @@ static const char	parked_sql[] =
     "(WHERE is_later) OVER (PARTITION BY kind, provider, reason, form, "
     "currency ORDER BY marked_at, id) AS part FROM (SELECT t.id, t.kind, "
     "t.provider, t.model, t.reason, t.detail, t.submit_started_at AS "
-    "marked_at, "
+    "marked_at, t.lookup_until, "
     "to_char(t.submit_started_at AT TIME ZONE 'UTC', 'HH24:MI:SS') AS sent, "
     "t.remote_request_id, t.result IS NOT NULL AS has_result, left(coalesce("
     "t.input->>'prompt', t.input->>'text', t.input::text), 120) AS input, "
@@ -42,7 +43,8 @@ static const char	parked_sql[] =
     "BY t.kind, t.provider, t.reason, f.form, t.currency ORDER BY "
     "t.submit_started_at, t.id) > interval '1 hour' AS is_later "
     "FROM payonce.generation_task t, LATERAL (SELECT (t.result IS NULL)::int "
-    "+ (t.remote_request_id IS NULL)::int AS form) f "
+    "+ (t.remote_request_id IS NULL)::int "
+    "+ 3 * (t.lookup_until IS NULL)::int AS form) f "
     "WHERE t.status = 'OUTCOME_UNKNOWN' ORDER BY t.id LIMIT 2000) p) s "
     "WINDOW g AS (PARTITION BY kind, provider, reason, form, currency, part) "
     "ORDER BY sum(cost) OVER g DESC NULLS LAST, min(id) OVER g, id";
@@ -154,13 +156,15 @@ takes_ids(const struct page *p, const char *provider)
 }
 
 static bool
-can_search(const struct page *p, const char *provider)
+can_search(const struct page *p, const PGresult *res, int row)
 {
+	const char			*provider = db_text(res, row,
+					    "provider");
 	const struct conf_provider	*c = provider == NULL ? NULL :
 	    conf_find_provider(p->console->conf, provider);
 
-	return c != NULL && provider_has_list(c->provider) &&
-	    takes_ids(p, provider);
+	return c != NULL && forward_is_listed(c->provider, db_text(res, row,
+	    "lookup_until") != NULL) && takes_ids(p, provider);
 }
 
 /* Whose receipts to wait for; of one task, since the others have its reason. */
@@ -201,7 +205,7 @@ group_advice(struct page *p, const PGresult *res, int row)
 		    "gives no result by an id: <code>payonce show</code> says "
 		    "how to bring it. Those that are not can be sent again."
 		    "</p>", provider, provider);
-	else if (can_search(p, provider))
+	else if (can_search(p, res, row))
 		html_put(p, "<p>Search %s first: requests that are there are "
 		    "paid, and their results are fetched. Look in its "
 		    "dashboard for the rest, and enter their ids below or send "
@@ -274,7 +278,7 @@ group(struct page *p, const PGresult *res, int row, int count)
 	html_form(p, "/confirm");
 	group_rows(p, res, row, count);
 	html_put(p, "<p class=\"buttons\">");
-	if (!has_result && !is_known && can_search(p, provider))
+	if (!has_result && !is_known && can_search(p, res, row))
 		put_button(p, "search", NULL);
 	if (has_result)
 		put_button(p, "succeeded", NULL);

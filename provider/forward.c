@@ -56,6 +56,13 @@ forward_has_lookup(const struct provider *p)
 	    (forward_is_templated(p) || !find_uses(p, PLACE_OWN));
 }
 
+bool
+forward_is_listed(const struct provider *p, bool has_window)
+{
+	return provider_has_list(p) &&
+	    (has_window || !provider_has_find(p) || forward_has_lookup(p));
+}
+
 /* A caller can make an asynchronous API wait for the generation. */
 int
 forward_timeout_s(const struct provider *p)

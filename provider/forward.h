@@ -44,6 +44,11 @@ int	forward_build_free(const struct provider *, const struct task_context *,
 bool	forward_is_templated(const struct provider *);
 /* Whether the lost response to a gateway call can be looked up. */
 bool	forward_has_lookup(const struct provider *);
+/*
+ * Whether a search at the provider can find an attempt.  It cannot if it goes by
+ * our id, which a gateway call lacks; such an attempt has no look-up window.
+ */
+bool	forward_is_listed(const struct provider *, bool has_window);
 /* The time that a paid gateway call may take. */
 int	forward_timeout_s(const struct provider *);
 /* The id of the object that a response created, or NULL.  0 or PO_ENOMEM. */

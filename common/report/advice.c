@@ -11,6 +11,7 @@
 #include "common/conf/conf.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "provider/forward.h"
 #include "provider/provider.h"
 
 enum { COMMAND_MAX = 8192, TEXT_MAX = 1 << 20 };
@@ -153,11 +154,19 @@ provider_of(const struct advice *a)
 	return p != NULL ? p->provider : NULL;
 }
 
+static bool
+is_listed(const struct advice *a, const struct provider *p)
+{
+	return p != NULL && forward_is_listed(p,
+	    db_text(a->res, a->row, "lookup_until") != NULL);
+}
+
 /* An id of ours helps a search only where the provider was told it. */
 static const char *
 own_id_sent(const struct advice *a, const struct provider *p)
 {
-	bool	 is_sent = p != NULL ? provider_sends_own(p) :
+	bool	 is_sent = p != NULL && provider_has_list(p) == is_listed(a, p) ?
+	    provider_sends_own(p) :
 	    db_text(a->res, a->row, "idempotency_key") != NULL;
 
 	return is_sent ? db_text(a->res, a->row, "own_id") : NULL;
@@ -238,7 +247,7 @@ advise_search(const struct advice *a)
 	mem_free(text);
 	if (name == NULL)
 		name = "the provider";
-	if (p != NULL && provider_has_list(p) && provider_can_poll(p, &found))
+	if (is_listed(a, p) && provider_can_poll(p, &found))
 		advise(a, "First search the provider, and adopt each unique "
 		    "match, which costs nothing:", "adopt", "searched");
 	if (a->count > 1)
@@ -252,7 +261,7 @@ advise_search(const struct advice *a)
 	if (text != NULL)
 		say(a, text);
 	mem_free(text);
-	if (a->count == 1 && p != NULL && provider_has_list(p))
+	if (a->count == 1 && is_listed(a, p))
 		advise_candidates(a);
 	if (a->count > 1)
 		advise_each(a);

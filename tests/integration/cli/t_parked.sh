@@ -38,6 +38,15 @@ provider tagged {
 		 id = {"/id"} }
 	poll { url = '{saved:poll_url}' status = {"/status"} done = {done} }
 }
+provider stored {
+	base = "https://stored.example"
+	submit { url = '/x' body = '{"tag": "{own}"}' accept = {200}
+		 id = {"/id"} }
+	poll { url = '/x/{id}' status = {"/status"} done = {done} }
+	find { url = '/x?tag={own}' rows = '/x/*' id = {"/id"}
+	       match = {'/tag={own}'} keep = 600 }
+}
+kind stored { provider = stored model = "m" concurrency = 1 }
 kind once { provider = once model = "m" concurrency = 1 }
 kind asked { provider = asked model = "m" concurrency = 1 }
 kind listed { provider = listed model = "m" concurrency = 1 }
@@ -127,6 +136,20 @@ err 'next: give -c FILE'
 run 1 parked --candidates 4711
 err 'there is no task 4711'
 run 2 parked --candidates x
+
+# --- a search by our id cannot find a gateway call, which has no window -------
+made stored '' no_answer 600
+advised "$id"
+out 'First search'
+out 'our id'
+run 0 resolve "$id" failed --actor ann --note seen
+made stored '' no_answer
+advised "$id"
+no_out 'First search'
+no_out candidates
+no_out 'our id'
+out "resolve $id adopt --request-id ID"
+run 0 resolve "$id" failed --actor ann --note seen
 
 # --- one that was sent our id, and is asked by a URL that no person has -------
 made tagged '' no_answer
