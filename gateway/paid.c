@@ -204,6 +204,11 @@ paid_update(struct call *c, const PGresult *res, int row)
 		replay_pump(c);
 		return;
 	}
+	/* A task number that has been written cannot be withdrawn. */
+	if (is_detached)
+		caller_probe(&c->caller);
+	if (!caller_is_open(&c->caller))
+		return;
 	if (token != NULL && !db_bool(res, row, "is_decided") &&
 	    !stored_has_old_urls(c, res, row)) {
 		(void)snprintf(c->token, sizeof(c->token), "%s", token);

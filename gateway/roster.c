@@ -47,6 +47,13 @@ is_undelivered(const struct call *c)
 }
 
 static bool
+is_withdrawn(const struct call *c)
+{
+	return is_undelivered(c) && c->caller.status == 0 && c->paid.is_async &&
+	    !c->paid.is_attached;
+}
+
+static bool
 is_polled(const struct call *c)
 {
 	return c->state == CALL_AWAIT && call_is_due(c);
@@ -130,10 +137,13 @@ on_closed(void *arg, const PGresult *res)
 void
 roster_closes(struct gateway *g)
 {
-	struct buf	 delivered, undelivered;
+	struct buf	 delivered, undelivered, withdrawn;
 	struct call	*c;
 	const int	 n = list_ids(g, is_delivered, &delivered);
 
+	if (list_ids(g, is_withdrawn, &withdrawn) > 0)
+		batch_add(g->batch, "SELECT payonce.call_withdraw($1)", 1,
+		    (const char *[]){ buf_text(&withdrawn) }, NULL, NULL, NULL);
 	if (n + list_ids(g, is_undelivered, &undelivered) > 0)
 		batch_add(g->batch, "SELECT payonce.call_close($1, $2, $3)", 3,
 		    (const char *[]){ g->number, buf_text(&delivered),
@@ -143,6 +153,7 @@ roster_closes(struct gateway *g)
 			call_move(c, CALL_CLOSING);
 	buf_done(&delivered);
 	buf_done(&undelivered);
+	buf_done(&withdrawn);
 }
 
 static void
@@ -264,6 +275,9 @@ roster_polls(struct gateway *g)
 	struct buf	 due, async, held;
 	struct call	*c;
 
+	TAILQ_FOREACH(c, &g->calls, entry)
+		if (is_detachable(c))
+			caller_probe(&c->caller);
 	(void)list_ids(g, is_detachable, &async);
 	if ((g->polled = list_ids(g, is_polled, &due)) > 0) {
 		batch_add(g->batch, "SELECT * FROM payonce.call_polls($1, $2, "

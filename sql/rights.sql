@@ -103,7 +103,7 @@ GRANT EXECUTE ON FUNCTION payonce.gateway_begin(bigint[]),
     payonce.call_end(bigint, boolean), payonce.call_cancel(text, bigint),
     payonce.gateway_enter, payonce.gateway_renew, payonce.gateway_keep,
     payonce.call_open, payonce.call_close, payonce.call_polls, payonce.call_lost,
-    payonce.call_unleased, payonce.call_store,
+    payonce.call_unleased, payonce.call_store, payonce.call_withdraw,
     payonce.call_own, payonce.call_access, payonce.api_call,
     payonce.callback_take
     TO payonce_gateway;

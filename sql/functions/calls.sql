@@ -225,6 +225,22 @@ EXCEPTION WHEN OTHERS THEN
 	END IF;
 END $$;
 
+-- These callers left before a response began, so nobody has their task numbers.
+-- That undoes what call_polls() did meanwhile, unless a retry has attached.
+CREATE OR REPLACE FUNCTION payonce.call_withdraw(p_calls bigint[]) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+BEGIN
+	UPDATE payonce.call c SET is_detached = false
+	 WHERE c.id = ANY (p_calls) AND c.is_detached
+	   AND (SELECT t.submit_started_at IS NULL
+		  FROM payonce.generation_task t WHERE t.id = c.task_id)
+	   AND NOT EXISTS (SELECT FROM payonce.task_event e
+		WHERE e.task_id = c.task_id AND e.reason = 'asked_again');
+END $$;
+
 -- These callers are gone, with their responses or without.
 CREATE OR REPLACE FUNCTION payonce.call_close(p_gateway int,
     p_delivered bigint[], p_undelivered bigint[]) RETURNS void

@@ -1,1 +1,1 @@
--- Functions only: response_file() is new.
+-- Functions only: response_file() and call_withdraw() are new.

@@ -265,6 +265,29 @@ class Exact(unittest.TestCase):
         self.assertEqual(v.receive(waiting).status, 200)
         self.assertEqual(seen[-1].path, "/q/responses/resp_r/input_items?limit=1")
 
+    def test_call_is_not_bought_if_its_caller_leaves_while_it_is_detached(self):
+        v.sql("""CREATE TABLE public.gate ();
+            CREATE FUNCTION public.stall() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
+            BEGIN WHILE NOT EXISTS (SELECT FROM public.gate) LOOP PERFORM pg_sleep(0.01); END LOOP;
+                RETURN NULL; END $$;
+            CREATE TRIGGER stall AFTER UPDATE OF is_detached ON payonce.call
+                FOR EACH ROW EXECUTE FUNCTION public.stall()""")
+        self.addCleanup(v.sql, "DROP FUNCTION public.stall CASCADE")
+        reply = 200, JSON, {"id": "resp_w", "status": "completed", "output": []}
+        seen = v.script(lambda _: self.go.wait() and reply)
+        self.addCleanup(gateway.send("/q/responses", self.body).close)
+        v.wait(lambda: seen)
+        leaving = gateway.send("/q/responses", self.body | {"background": True})
+        v.wait(lambda: v.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
+        leaving.close()
+        v.sql("INSERT INTO public.gate DEFAULT VALUES")
+        task = v.sql("SELECT max(id) FROM payonce.generation_task WHERE kind = 'queue'")
+        v.wait(lambda: v.sql(f"SELECT 1 FROM payonce.call WHERE task_id = {task} AND gateway IS NULL"))
+        self.go.set()
+        reason = v.wait(lambda: v.sql(f"""SELECT concat(status, ' ', reason)
+            FROM payonce.generation_task WHERE id = {task} AND finished_at IS NOT NULL"""))
+        self.assertEqual((reason, len(seen)), ("CANCELED caller_left", 1))
+
     def test_burst_of_free_calls_is_queued(self):
         v.script((200, JSON, DONE))
         unseen = {"X-Worker": 1}  # a late one stays out of the next test's script
