@@ -7,6 +7,8 @@
  * most one connection is kept, only after a complete 2xx response, and for much
  * less than a server's usual keep-alive timeout.  It has its own cache, so that
  * a paid request never gets the older connection of an upload or a download.
+ * libcurl drops that cache's TLS session with the connection, so a request after
+ * a pause does not use it, and resumes the worker's session instead.
  */
 #include "common/transfer/reuse.h"
 
@@ -86,8 +88,10 @@ reuse_begin(struct reuse *r, CURL *easy)
 {
 	(void)event_del(r->ev_idle);
 	/* The timer cannot fire while the worker syncs its receipt. */
-	if (!mono_is_before(mono_now(), r->expires_at))
+	if (!mono_is_before(mono_now(), r->expires_at)) {
 		reuse_close(r);
+		return false;
+	}
 	r->is_active = (r->cache != NULL || reuse_open(r)) &&
 	    curl_easy_setopt(easy, CURLOPT_SHARE, r->cache) == CURLE_OK;
 	return r->is_active;

@@ -26,7 +26,7 @@ run(
     *f"-addext subjectAltName=IP:127.0.0.1 -keyout {TOP}/key -out {TOP}/cert".split(),
 )
 (TOP / "conf").write_text(f"""daemon off; pid {TOP}/pid; events {{}} http {{
-    log_format bill '$http_x_task $connection $connection_requests $status';
+    log_format bill '$http_x_task $connection $connection_requests $status $ssl_session_reused';
     access_log {TOP}/log bill;
     server {{
         listen 127.0.0.1:{PORT} ssl;  ssl_protocols TLSv1.3;
@@ -141,6 +141,11 @@ assert buy("refuses", 5) == {("FAILED", False)}
 wait(lambda: not run("ss", "-Htn", "state", "established", f"dport = {PORT}"))
 assert buy("usual", 1) == {("SUCCEEDED", False)}
 
+# After a pause, a request resumes a TLS session.
+time.sleep(0.6)
+assert buy("usual", 1) == {("SUCCEEDED", False)}
+assert (TOP / "log").read_text().split()[-1] == "r"
+
 # nginx reads the request and closes: libcurl alone would send it again.
 assert buy_until_reused("drops", 4) == {("SUCCEEDED", False), ("OUTCOME_UNKNOWN", True)}
 
@@ -160,7 +165,7 @@ assert reload_until_idle("default") == 400
 
 
 def closes_during_mark(name, port):
-    """Stalls every other mark until nginx has closed the connection."""
+    """Stalls every third mark until nginx has closed the connection."""
     last = sql("SELECT max(id) FROM payonce.generation_task")
     sql(f"""CREATE OR REPLACE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
             FOR i IN 1..250 LOOP
@@ -170,11 +175,11 @@ def closes_during_mark(name, port):
             RETURN NEW;
         END $$;
         CREATE OR REPLACE TRIGGER stall BEFORE INSERT ON payonce.task_event FOR EACH ROW
-        WHEN (NEW.reason = 'marked' AND NEW.attempt = 1 AND (NEW.task_id - {last}) % 2 = 0)
+        WHEN (NEW.reason = 'marked' AND NEW.attempt = 1 AND (NEW.task_id - {last}) % 3 = 0)
         EXECUTE FUNCTION stall()""")
 
     def was_closed():
-        assert {status for status, _ in buy(name, 2)} == {"SUCCEEDED"}
+        assert {status for status, _ in buy(name, 3)} == {"SUCCEEDED"}
         return sql(f"""SELECT 1 FROM payonce.task_event
             WHERE task_id > {last} AND reason = 'connection_closed'""")
 
