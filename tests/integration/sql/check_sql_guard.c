@@ -324,7 +324,7 @@ START_TEST(a_reader_changes_nothing)
 	ck_assert_str_eq(list, "answer;awaits_resend;"
 	    "budget_used;count_open;estimate;find;find_tasks;host_of;"
 	    "is_barred;is_paid_kind;judge_answer;left_s;period_end;"
-	    "period_start;read_answer;serves_from;"
+	    "period_start;read_answer;response_file;serves_from;"
 	    "silent_sender;tokens_of");
 	free(list);
 	ck_assert_int_eq(pgtest_int(db, "SELECT count(*) FROM pg_class WHERE"
