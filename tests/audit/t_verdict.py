@@ -38,9 +38,9 @@ class Forged:
         self.events = [event for event in self.events if not fields.items() <= event.items()]
         return self
 
-    def order(self, at=10, tag="tag1", way="sql", key="k", client="ann", is_old=False):
-        return self.add(at, "order", tag=tag, tags=[tag], way=way, key=key, client=client,
-                        kind="chat", is_old=is_old)
+    def order(self, at=10, tag="tag1", way="sql", key="k", client="ann", is_old=False, tags=()):
+        return self.add(at, "order", tag=tag, tags=tags or [tag], way=way, key=key,
+                        client=client, kind="chat", is_old=is_old)
 
     def charge(self, at=11, tag="tag1", task=1):
         return self.add(at, "charge", tag=tag, task=task, host="north", content=f"{tag} good")
@@ -123,11 +123,35 @@ def orphan(parent):
     return history.row(2, None, parent, content=None)
 
 
-def requeued(deaths, way="sql"):
-    history = unsent("failed", way, detail="max_requeues")
-    for n in range(deaths):
-        history.fault(11 + n, 12 + n, "kill-supervisor", "north")
-    return history
+def detached(began, task=1, way="polled"):
+    return abandoned(30, way=way).add(began + 0.2, "detached", task=task, began=began)
+
+
+def after_sibling(state="failed", is_same_call=True):
+    """A job's first step ends in this state, and its second is canceled."""
+    history = Forged().add(11, "rejection", tag="tag1", task=1)
+    for tag in "tag1", "tag2":
+        history.order(tag=tag, way="job", tags=["tag1", "tag2"])
+    history.call(10, 12, "tag2", "canceled", detail="parent_failed")
+    if not is_same_call:
+        return history.call(13, 14, state=state)
+    history.events[-2]["tags"] = ["tag1", "tag2"]
+    return history.add(12, "answer", call=history.events[-1]["call"], tag="tag1", state=state,
+                       detail=None, content=None)
+
+
+def requeued(name="kill-supervisor", host="north", seconds=1, began=41, ends="max_requeues",
+             way="sql", task=1, kind="chat", **facts):
+    """North dies three times with the task.  It claims it again at 40, and this fault follows."""
+    history = Forged().order(way=way).number(10, 1)
+    history.call(10, 50, state="failed", detail="max_requeues")
+    for claimed, end in (10, "worker_died"), (20, "worker_died"), (30, "worker_died"), (40, ends):
+        for at, reason in [(claimed, "claimed"), (claimed + 6, end)][:1 + bool(end)]:
+            history.add(at, "transition", id=task, kind=kind, parents=[1] * (kind == "copy"),
+                        reason=reason, host="north", logged=at)
+        if claimed < 40:
+            history.fault(claimed + 1, claimed + 2, "kill-host", "north")
+    return history.fault(began, began + seconds, name, host, **facts)
 
 
 def lost_id():
@@ -193,18 +217,49 @@ CASES = [
     ("paid-twice-after-loss", ordered_anew(11).charge(12).call(30, 32).charge(31, task=2).row()),
     ("", canceled_by_hold(12)),
     ("lost-order", canceled_by_hold(20)),
-    ("", abandoned(30, way="polled").add(11.1, "delivered", tag="tag2")),
-    ("unwanted-purchase", abandoned(30, way="polled").add(13, "delivered", tag="tag2")),
-    ("unwanted-purchase", abandoned(30).add(11.1, "delivered", tag="tag2")),
+    ("", detached(11)),
+    ("unwanted-purchase", detached(14)),
+    ("unwanted-purchase", detached(11, way="plain")),
+    ("unwanted-purchase", detached(11, task=2).add(11.1, "delivered", tag="tag2")),
+    ("", detached(17).fault(10, 17, "pause-database").fault(15, 15, "kill-gateway")),
+    ("unwanted-purchase", detached(17).fault(10, 17, "pause-database")),
+    ("unwanted-purchase",
+     detached(20).fault(10, 17, "pause-database").fault(15, 15, "kill-gateway")),
+    ("unwanted-purchase",
+     detached(17).fault(14, 17, "pause-database").fault(15, 15, "kill-gateway")),
+    ("unwanted-purchase", detached(17).fault(10, 17, "pause-gateway", "north")),
     ("", unsent("failed", "job", "signal_9").fault(11, 12, "kill-worker", target="guard")),
     ("lost-order", unsent("failed", "job", "signal_9").fault(11, 12, "kill-worker", target="poll")),
     ("", orphan("CANCELED")),
     ("lost-order", orphan("SUCCEEDED")),
-    ("", requeued(4)),
-    ("", requeued(4, "job").charge().row()),
-    ("lost-order", requeued(4, "job").charge()),
-    ("lost-order", requeued(3)),
-    ("lost-order", requeued(4).charge().row()),
+    ("", after_sibling()),
+    ("lost-order", after_sibling("left")),
+    ("lost-order", after_sibling(is_same_call=False)),
+    ("", requeued()),
+    ("", requeued(ends=None)),
+    ("lost-order", requeued().drop(event="transition", logged=16)),
+    ("lost-order", requeued().drop(event="fault", began=21)),
+    ("lost-order", requeued(began=31, seconds=10).drop(name="kill-host", began=31)),
+    ("lost-order", requeued(task=101)),
+    ("lost-order", requeued(host="south")),
+    ("lost-order", requeued(began=35)),
+    ("lost-order", requeued(began=47)),
+    ("lost-order", requeued("kill-gateway")),
+    ("lost-order", requeued("reload")),
+    ("", requeued("pause-host", seconds=5)),
+    ("lost-order", requeued("pause-host")),
+    ("", requeued("pause-database", None, seconds=5)),
+    ("lost-order", requeued("pause-database", None)),
+    ("", requeued("kill-worker", target="chat submit task 1 connecting")),
+    ("", requeued("kill-worker", target="chat submit idle")),
+    ("lost-order", requeued("kill-worker", "south", target="chat submit idle")),
+    ("lost-order", requeued("kill-worker", target="image submit idle")),
+    ("lost-order", requeued("kill-worker", target="chat submit task 12 connecting")),
+    ("lost-order", requeued("kill-worker", target="chat poll 1 tasks")),
+    ("lost-order", requeued().charge().row()),
+    ("", requeued(way="job", task=2, kind="copy").charge().row()),
+    ("lost-order", requeued(way="job", task=2, kind="copy").charge()),
+    ("lost-order", requeued(way="job").charge().row()),
     ("lost-order", lost_id()),
     ("", lost_id().failover("tag1")),
     ("lost-order", unsent("failed")),
@@ -263,6 +318,13 @@ class Verdict(unittest.TestCase):
     def test_each_check_has_a_case(self):
         tested = {name for expected, _ in CASES for name in expected.split()}
         self.assertEqual(tested, set(verdict.CHECKS))
+
+    def test_totals(self):
+        histories = bought().fault(20, 120, "purge"), bought_twice().fault(20, 180, "reload")
+        self.assertEqual(
+            verdict.totals([True, False], (verdict.figures(h.events) for h in histories)),
+            "totals: 2 seeds, 1 failed, 5 minutes, 20 orders, 37 calls, 19 charges, "
+            "4 faults: 3 reload, 1 purge")
 
     def test_the_seed_picks_the_faults(self):
         def schedule(seed):

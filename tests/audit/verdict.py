@@ -174,23 +174,19 @@ def unwanted_purchase(books):
         tag, sent = charge["tag"], charge["at"]
         if tag not in books.orders:
             yield f"nobody ordered {tag}"
-        elif not books.orders[tag]["key"] and sent > last_wanted(books, tag, sent):
+        elif not books.orders[tag]["key"] and sent > last_wanted(books, charge):
             yield (f"{books.name(tag)} was billed at {sent}, but its caller was gone since "
                    f"{max(a['at'] for a in books.of('answer', tag) if a['at'] < sent)}")
 
 
-def last_wanted(books, tag, sent):
+def last_wanted(books, charge):
     """Until when a keyless call may be sent.  Faults delay the news that its caller is gone."""
-    calls = [call for call in books.of("call", tag) if call["at"] <= sent]
+    tag = charge["tag"]
+    calls = [call for call in books.of("call", tag) if call["at"] <= charge["at"]]
     ends = [a["at"] for a in books.of("answer", tag) if a["call"] == calls[-1]["call"]]
     if not ends or books.of("delivered", tag):
         return math.inf
-    # Queued calls got their task numbers at that moment, so this one's may have been on its way.
-    left = [r["at"] for r in books.events["request"] if r["call"] == calls[-1]["call"]] or ends
-    if books.orders[tag]["way"] == "polled" and any(
-            abs(other["at"] - left[-1]) < 1
-            and all(charge["at"] > other["at"] for charge in books.of("charge", other["tag"]))
-            for other in books.events["delivered"]):
+    if books.orders[tag]["way"] == "polled" and was_number_on_its_way(books, charge, ends[0]):
         return math.inf
     limit = ends[0] + GRACE
     delays = books.faults("host", "database", "pause-worker", between=(calls[0]["at"] - books.lease,
@@ -199,6 +195,18 @@ def last_wanted(books, tag, sent):
         if delay.get("failed", delay["began"]) <= limit:
             limit = max(limit, delay["at"] + books.lease + GRACE)
     return limit
+
+
+def was_number_on_its_way(books, charge, left):
+    """Whether the gateway had asked to detach this task's call by the time that its caller left."""
+    limit = left + GRACE
+    for stall in books.faults("pause-database", "pause-backend", between=(left, limit)):
+        # The statement commits when the stall ends.  A gateway that is still there undoes it.
+        if books.faults("kill-gateway", "kill-host", "destroy-host", "stop", "drain",
+                        between=(left, stall["at"] + GRACE)):
+            limit = stall["at"] + GRACE
+    return any(event["task"] == charge["task"] and event["began"] <= limit
+               for event in books.events["detached"])
 
 
 @check
@@ -228,10 +236,7 @@ def is_truthful(books, order, answer, is_last):
     tag, state = order["tag"], answer["state"]
     if state in ("failed", "unexpected") and re.search(
             r"max_requeues|given back \d+ times", str(answer["detail"])):
-        # An unsent task, or a job's local step, fails after that many recoveries.
-        deaths = books.faults("worker", "host", between=(order["at"], answer["at"]))
-        return len(deaths) > MAX_REQUEUES and (order["way"] == "job" or not any(
-            charge["at"] < answer["at"] for charge in books.of("charge", tag)))
+        return has_used_up_requeues(books, order, answer)
     if state == "failed" and answer["detail"] == "signal_9":
         # Until it is executed, a local program has the title of its guard.
         return any("guard" in kill["target"] for kill in books.faults(
@@ -277,6 +282,45 @@ def is_truthful(books, order, answer, is_last):
     if state == "error":
         return not is_last or books.of("call", tag)[-1]["patience"] or books.is_stranded(tag)
     return state != "unexpected"
+
+
+def has_used_up_requeues(books, order, answer):
+    """Whether faults hit an unsent task of the order, or its local step, too often."""
+    # A job or a program reports the failure of one step for the later ones too.
+    tags = order["tags"] if order["way"] in ("job", "run") else [order["tag"]]
+    tasks = collections.defaultdict(list)
+    for event in books.events["transition"]:
+        tag = books.tag_of(event | {"tag": None})
+        if tag in tags and (event["kind"] == "copy" or all(
+                charge["at"] >= answer["at"] for charge in books.of("charge", tag))):
+            tasks[event["id"]].append(event)
+    # The caller may have seen the last event before the audit could copy it.
+    end = {"reason": "max_requeues", "logged": answer["at"]}
+    return any(count_hits(books, [*events, end]) > MAX_REQUEUES for events in tasks.values())
+
+
+def count_hits(books, transitions):
+    """The claims of a task that ended in a counted requeue, each after a fault of its own."""
+    used, claim = [], None
+    for event in sorted(transitions, key=lambda event: event["logged"]):
+        if event["reason"] == "claimed":
+            claim = event
+        elif claim and event["reason"] in ("worker_died", "guard_died", "max_requeues"):
+            used += [f for f in threats(books, claim, event["logged"]) if f not in used][:1]
+            claim = None
+    return len(used)
+
+
+def threats(books, claim, until):
+    """The faults that can have ended this claim of a task."""
+    # A worker's title names its task only once it has read the assignment.
+    holder = "copy exec|: guard" if claim["kind"] == "copy" else (
+        rf"{claim['kind']} submit (task {claim['id']}\b|task \d+ reported|idle)")
+    near = books.faults("worker", "database", "kill-supervisor", "pause-supervisor", "kill-host",
+                        "pause-host", "destroy-host", host=claim["host"],
+                        between=(claim["logged"] - GRACE, until))
+    return [f for f in near if (f["lane"] != "worker" or re.search(holder, f["target"]))
+            and ("pause" not in f["name"] or f["at"] - f["began"] > books.lease / 2)]
 
 
 @check
