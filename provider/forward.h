@@ -45,8 +45,8 @@ bool	forward_is_templated(const struct provider *);
 /* Whether the lost response to a gateway call can be looked up. */
 bool	forward_has_lookup(const struct provider *);
 /*
- * Whether a search at the provider can find an attempt.  It cannot if it goes by
- * our id, which a gateway call lacks; such an attempt has no look-up window.
+ * Whether a search at the provider can find an attempt.  It cannot if it goes
+ * by our id, which a gateway call lacks; such an attempt has no look-up window.
  */
 bool	forward_is_listed(const struct provider *, bool has_window);
 /* The time that a paid gateway call may take. */

@@ -18,8 +18,8 @@
 const char	*locate_artifact(const char *path);
 /*
  * The name, such as "answer.json", by which a result or a part of it refers to
- * the response file of that attempt, or with 0 of any.  It points into the text;
- * at is NULL without one.  In SQL this is response_file().
+ * the response file of that attempt, or with 0 of any.  It points into the
+ * text; at is NULL without one.  In SQL this is response_file().
  */
 struct jtext	 locate_response(struct jtext json, uint64_t task,
 		    uint64_t attempt);

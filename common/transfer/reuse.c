@@ -7,8 +7,8 @@
  * most one connection is kept, only after a complete 2xx response, and for much
  * less than a server's usual keep-alive timeout.  It has its own cache, so that
  * a paid request never gets the older connection of an upload or a download.
- * libcurl drops that cache's TLS session with the connection, so a request after
- * a pause does not use it, and resumes the worker's session instead.
+ * libcurl drops that cache's TLS session with the connection, so a request
+ * after a pause does not use it, and resumes the worker's session instead.
  */
 #include "common/transfer/reuse.h"
 
