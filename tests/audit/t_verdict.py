@@ -118,6 +118,14 @@ def canceled_by_hold(at):
     return history.failover("tag1").charge(30).row()
 
 
+def dropped_run(delivered=12, task=2):
+    """A run's queued call is canceled as abandoned, and the rerun buys this task."""
+    history = Forged().order(way="run").call(10, 30, state="canceled").number(delivered, 1)
+    history.add(delivered, "delivered", tag="tag1").fault(10, 11, "hold", kind="chat")
+    history.row(status="CANCELED", reason="caller_left", content=None).failover("tag1")
+    return history.call(40, 42).charge(41, task=task).row(task)
+
+
 def orphan(parent):
     history = unsent("canceled", detail="parent_failed").row(status="CANCELED", parents=[2])
     return history.row(2, None, parent, content=None)
@@ -270,6 +278,9 @@ CASES = [
     ("", unsent("canceled", "polled").fault(11, 12, "hold", kind="chat")),
     ("", polled(delivered=12).failover("tag1")),
     ("lost-order", polled(delivered=20).failover("tag1")),
+    ("", dropped_run()),
+    ("lost-order", dropped_run(delivered=20)),
+    ("lost-order", dropped_run(task=1)),
     ("lost-order", unsent("error")),
     ("lost-order", bought().call(5, 6, state="unexpected")),
     ("lost-order", bought().number(10, 2).number(11, 1)),

@@ -256,19 +256,8 @@ def is_truthful(books, order, answer, is_last):
             row["id"] in parents and row["status"] in ("CANCELED", "FAILED")
             for row in books.events["row"])
     if state == "canceled":
-        # The gateway cancels an unsent call if its kind is held, or if a failover has lost the
-        # record that its caller was given a number to poll.
-        is_held = any(hold["kind"] == order["kind"]
-                      for hold in books.faults("hold", between=(0, answer["at"])))
-        is_lost = not order["key"] and any(f["began"] < delivery["at"] < f["promoted"]
-                                           for f in books.faults("failover")
-                                           for delivery in books.of("delivered", tag))
-        # A cancel in the lost commits is undone, and the task may then be bought.
-        undone = min((f["promoted"] for f in books.faults("failover")
-                      if f["began"] < answer["at"] < f["promoted"]), default=math.inf)
-        is_unsent = all(charge["at"] > undone for charge in books.of("charge", tag))
         return bool(books.of("canceling", tag)) or (
-            order["way"] in GATEWAY and is_unsent and (is_held or is_lost))
+            order["way"] in GATEWAY and may_be_dropped(books, order, answer["at"]))
     if state == "missing":
         # What the lost commits had is unknown until a receipt is replayed, if there is one.
         past = 0, answer["at"]
@@ -321,6 +310,32 @@ def threats(books, claim, until):
                         between=(claim["logged"] - GRACE, until))
     return [f for f in near if (f["lane"] != "worker" or re.search(holder, f["target"]))
             and ("pause" not in f["name"] or f["at"] - f["began"] > books.lease / 2)]
+
+
+def may_be_dropped(books, order, at):
+    """Whether payonce may have canceled a gateway call by then, although its caller waited.
+
+    It cancels an unsent call if its kind is held, or if a failover has lost the record that
+    its caller was given a number to poll.
+    """
+    tag, failovers = order["tag"], books.faults("failover")
+    tasks = [number["number"] for number in books.events["number"]
+             if number["tag"] in order["tags"] and number["of"] == "task" and number["at"] <= at]
+    is_left = any(row["id"] in tasks[-1:] and row["reason"] == "caller_left"
+                  for row in books.events["row"])
+    is_held = not is_left and any(hold["kind"] == order["kind"]
+                                  for hold in books.faults("hold", between=(0, at)))
+    is_lost = (not order["key"] or order["way"] == "run") and any(
+        f["began"] < delivery["at"] < f["promoted"] for f in failovers
+        for other in order["tags"] for delivery in books.of("delivered", other))
+    # A cancel in the lost commits is undone, and the task may then be bought.  A later call
+    # of the order gets a new task.
+    undone = min((f["promoted"] for f in failovers if f["began"] < at < f["promoted"]),
+                 default=math.inf)
+    again = min((call["at"] for call in books.of("call", tag) if call["at"] > at), default=math.inf)
+    return (is_held or is_lost) and all(
+        charge["at"] > undone or charge["at"] > again and charge["task"] not in tasks
+        for charge in books.of("charge", tag))
 
 
 @check
