@@ -47,6 +47,10 @@ check-sanitized: all
 
 # A unit test that hangs is ended; four seconds are little on a busy machine.
 AM_TESTS_ENVIRONMENT = CK_DEFAULT_TIMEOUT=60; export CK_DEFAULT_TIMEOUT;
+# Debian's /usr/bin/psql is a Perl script that costs five times as much as the
+# newest psql, which it runs.
+AM_TESTS_ENVIRONMENT += for pg in /usr/lib/postgresql/*/bin; do \
+	test ! -x "$$pg/psql" || PATH=$$pg:$$PATH; done;
 # A sanitizer makes every process a few times slower.
 if SANITIZER
 AM_TESTS_ENVIRONMENT += CK_TIMEOUT_MULTIPLIER=5; \
