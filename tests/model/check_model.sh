@@ -56,8 +56,8 @@ has_ltl() {
 # build MODEL MACROS LEVEL: ./pan in this folder
 build() {
 	# most time goes into the compiler, but for the large ones
-	opt=-O0
-	[ "$3" = deep ] && opt=-O2
+	compiler=$(command -v tcc || echo "$cc -O0")
+	[ "$3" = deep ] && compiler="$cc -O2"
 	points=
 	case $2 in
 	*-DPOINTS*)	points=$(page) ;;
@@ -72,7 +72,7 @@ build() {
 	*-DCYCLES*)	mode="-DNP -DNOFAIR" ;;
 	esac
 	# shellcheck disable=SC2086
-	$cc $opt -w $mode -DMEMLIM=3000 -o pan pan.c
+	$compiler -w $mode -DMEMLIM=3000 -o pan pan.c
 }
 
 run() {
@@ -82,8 +82,9 @@ run() {
 	*-DNOCLAIM*)	flags= ;;
 	*-DCYCLES*)	flags=-l ;;
 	esac
+	# The hash table starts small; pan enlarges it when it fills.
 	# shellcheck disable=SC2086
-	./pan -m100000 $flags >pan.out 2>&1
+	./pan -m100000 -w20 $flags >pan.out 2>&1
 }
 
 judge() {
