@@ -1,6 +1,6 @@
 # sandbox.sh - for tests that need a whole payonce: up starts a sandbox in $dir,
 # below the folder $top; ask calls the payonce command there, sql its database;
-# down stops it.
+# down stops it.  If there is no $dir, up gives it a copy of an empty cluster.
 # Sourced; skips the test where no sandbox can run.
 
 build=$(pwd)
@@ -15,7 +15,7 @@ if [ "$(id -u)" = 0 ] && command -v setpriv >/dev/null &&
 	echo "user postgres cannot reach $build; skipped"
 	exit 77
 fi
-top=$(mktemp -d "${TMPDIR:-/tmp}/payonce-sb.XXXXXX")
+top=$(mktemp -d "$("$srcdir/tests/lib/scratch-dir")/payonce-sb.XXXXXX")
 chmod 755 "$top"
 dir=$top/s
 checks=0
@@ -53,8 +53,31 @@ wait_for()
 		sleep 0.1
 	done
 }
+# Unpacks a cluster with an empty database, which takes a tenth of the time of
+# initdb.  Its options and its owner are those that the sandbox would choose.
+copy_cluster()
+(
+	for pg in /usr/lib/postgresql/*/bin/initdb; do :; done
+	[ -x "$pg" ] && [ -z "${PAYONCE_PG_BIN-}" ] || exit 0
+	pg=${pg%/*} owner=$(id -un) as=
+	if [ "$owner" = root ]; then
+		owner=$(id -un payonce 2>/dev/null || echo postgres)
+		as="setpriv --reuid=$owner --regid=$(id -g "$owner") --init-groups"
+	fi
+	version=$(echo "$pg" | cut -d / -f 5)
+	template=$build/tests/lib/pg-template-sandbox-$version-$owner.tar
+	mkdir -p "$build/tests/lib" "$dir" && cd "$dir" && : >sandbox.lock &&
+		chown "$owner" . sandbox.lock || exit
+	[ ! -f "$template" ] || exec tar -xpf "$template"
+	$as "$pg/initdb" -D pg -U payonce -A trust -E UTF8 --locale=C.UTF-8 &&
+		echo 'CREATE DATABASE payonce' |
+		$as "$pg/postgres" --single -D pg postgres &&
+		tar -cf "$template.$$" pg && mv "$template.$$" "$template"
+)
 up()
 {
+	[ -e "$dir" ] || copy_cluster >"$top/out" 2>&1 ||
+		fail 'the cluster is not made'
 	rm -f "$top/out"	# the last one says ready as well
 	"$bin" sandbox "$dir" >"$top/out" 2>&1 &
 	pid=$!

@@ -5,6 +5,7 @@ set -u
 srcdir=${srcdir:-.}
 . "$srcdir/tests/lib/sandbox.sh"
 
+mkdir "$dir"	# so that the sandbox runs initdb itself
 up
 ask enqueue image '{"prompt":"one"}' --wait >"$top/result" 2>&1
 is 'the status of the first task' $? 0
