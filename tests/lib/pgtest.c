@@ -5,6 +5,8 @@
  * server that with-pg has not made.
  */
 #include <err.h>
+#include <errno.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,6 +76,24 @@ make_template(void)
 	PQfinish(conn);
 }
 
+/* Each copy of the cluster and each recovery would read them all. */
+static void
+drop_finished(PGconn *conn)
+{
+	PGresult	*res;
+	int64_t		 pid;
+	int		 i;
+
+	res = PQexec(conn, "SELECT datname, substring(datname, '\\d+') "
+	    "FROM pg_database WHERE datname ~ '^t\\d+_\\d+$'");
+	for (i = 0; i < PQntuples(res); i++)
+		if (num_parse_i64(PQgetvalue(res, i, 1), 1, INT32_MAX,
+		    &pid) == 0 && kill((pid_t)pid, 0) == -1 && errno == ESRCH)
+			pgtest_exec(conn, "DROP DATABASE IF EXISTS %s (FORCE)",
+			    PQgetvalue(res, i, 0));
+	PQclear(res);
+}
+
 PGconn *
 pgtest_new_db(void)
 {
@@ -85,6 +105,7 @@ pgtest_new_db(void)
 	if (name == NULL)
 		err(1, "pgtest");
 	conn = connect_to("postgres", NULL);
+	drop_finished(conn);
 	/* as files: the way of 15 and later writes each page to the log */
 	pgtest_exec(conn, "CREATE DATABASE %s TEMPLATE payonce_tmpl%s", name,
 	    PQserverVersion(conn) >= 150000 ? " STRATEGY file_copy" : "");

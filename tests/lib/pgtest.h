@@ -19,7 +19,8 @@
 void	 pgtest_start(int argc, char **argv);
 /*
  * pgtest_new_db() makes a migrated database of its own name and connects; the
- * caller ends the connection with PQfinish().
+ * caller ends the connection with PQfinish().  It drops the databases of
+ * processes that have ended.
  */
 PGconn	*pgtest_new_db(void);
 /* pgtest_connect() connects once more to the database of another one. */

@@ -5,6 +5,7 @@
  * without asking payonce anything.
  */
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include <arpa/inet.h>
@@ -229,9 +230,17 @@ void
 rig_wait_posts(struct rig *r, int64_t task, int count, int timeout_ms)
 {
 	int64_t end = rig_deadline(timeout_ms);
-	int now;
+	struct stat st;
+	off_t parsed = 0;
+	int now = 0;
 
-	while ((now = rig_count_posts(r, task)) < count) {
+	for (;;) {
+		if (stat(r->ledger, &st) == 0 && st.st_size != parsed) {
+			parsed = st.st_size;
+			now = rig_count_posts(r, task);
+		}
+		if (now >= count)
+			return;
 		if (rig_now_ms() >= end)
 			RIG_FAIL(r, "%d of %d posts of task %lld after %d ms",
 			    now, count, (long long)task, timeout_ms);

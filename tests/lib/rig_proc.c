@@ -12,6 +12,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,52 +53,42 @@ rig_pause_ms(int ms)
 	(void)nanosleep(&ts, NULL);	/* a shorter pause only looks sooner */
 }
 
+/* Appends the children of each of a process's threads to the n in ret. */
+static size_t
+list_children(pid_t parent, struct rig_proc *ret, size_t n, size_t max)
+{
+	char name[NAME_MAX + 32], text[PROC_MAX], *rest, *word;
+	struct dirent *de;
+	DIR *dir;
+	int64_t pid;
+
+	(void)snprintf(name, sizeof(name), "/proc/%d/task", (int)parent);
+	if ((dir = opendir(name)) == NULL)
+		return n;
+	while ((de = readdir(dir)) != NULL) {
+		(void)snprintf(name, sizeof(name), "task/%s/children",
+		    de->d_name);
+		if (proc_read_file(parent, name, text, sizeof(text)) == 0)
+			continue;
+		rest = text;
+		while (n < max && (word = strsep(&rest, " ")) != NULL)
+			if (num_parse_i64(word, 1, INT32_MAX, &pid) == 0 &&
+			    proc_read((pid_t)pid, &ret[n]) == 0)
+				n++;
+	}
+	(void)closedir(dir);	/* read only */
+	return n;
+}
+
 size_t
 rig_list_tree(pid_t root, struct rig_proc *ret, size_t max)
 {
-	struct rig_proc *all;
-	struct dirent *de;
-	DIR *dir;
-	bool *is_in;
-	size_t i, j, n = 0, found = 0;
-	int64_t pid;
-	bool again;
+	size_t i, n;
 
-	all = calloc(PROC_MAX, sizeof(*all));
-	is_in = calloc(PROC_MAX, sizeof(*is_in));
-	dir = opendir("/proc");
-	if (all == NULL || is_in == NULL || dir == NULL)
-		goto out;
-	while (n < PROC_MAX && (de = readdir(dir)) != NULL) {
-		if (num_parse_i64(de->d_name, 1, INT32_MAX, &pid) != 0)
-			continue;
-		if (proc_read((pid_t)pid, &all[n]) == 0)
-			n++;
-	}
-	do {
-		again = false;
-		for (i = 0; i < n; i++) {
-			if (is_in[i])
-				continue;
-			for (j = 0; j < n; j++)
-				if (all[i].ppid == root ||
-				    (is_in[j] && all[j].pid == all[i].ppid))
-					break;
-			if (j < n) {
-				is_in[i] = true;
-				again = true;
-			}
-		}
-	} while (again);
-	for (i = 0; i < n && found < max; i++)
-		if (is_in[i])
-			ret[found++] = all[i];
-out:
-	if (dir != NULL)
-		(void)closedir(dir);	/* read only */
-	free(all);
-	free(is_in);
-	return found;
+	n = list_children(root, ret, 0, max);
+	for (i = 0; i < n; i++)
+		n = list_children(ret[i].pid, ret, n, max);
+	return n;
 }
 
 static bool
@@ -325,7 +316,7 @@ rig_pss_kb(pid_t pid)
 static size_t
 proc_read_file(pid_t pid, const char *name, char *ret, size_t cap)
 {
-	char path[64];
+	char path[PATH_MAX];
 	ssize_t got;
 	int fd;
 
