@@ -3,7 +3,7 @@
 # a plain Debian 12, upgraded while a request is in flight, and removed.
 set -u
 srcdir=$(cd "${srcdir:-.}" && pwd)
-for program in dpkg-buildpackage dh lintian debootstrap; do
+for program in dpkg-buildpackage dh lintian mmdebstrap; do
 	if [ "$(id -u)" != 0 ] || ! command -v "$program" >/dev/null; then
 		echo "needs root and $program; skipped"
 		exit 77
@@ -28,6 +28,7 @@ mkdir "$top/src"
 	tar -c --null -T - ) | tar -x -C "$top/src"
 # Debugging symbols would take a third of the time, and are not installed.
 export DEB_BUILD_OPTIONS=noautodbgsym DEB_CFLAGS_STRIP=-g
+export DPKG_DEB_COMPRESSOR_LEVEL=0
 (cd "$top/src" && nice dpkg-buildpackage -us -uc -b -j2) >"$top/log" 2>&1 ||
 	fail 'the packages are not built' "$top/log"
 nice lintian --allow-root --fail-on warning "$top"/*.changes \
@@ -47,8 +48,9 @@ else
 fi
 
 # --- a Debian with nothing on it ------------------------------------------------
-nice debootstrap --variant=minbase --include=dbus,systemd-sysv bookworm \
-	"$top/root" >"$top/log" 2>&1 ||
+nice mmdebstrap --variant=minbase --include=dbus,systemd-sysv \
+	--skip=cleanup/apt/lists bookworm "$top/root" \
+	http://deb.debian.org/debian >"$top/log" 2>&1 ||
 	fail 'there is no Debian to install it on' "$top/log"
 mkdir -p "$top/root/debs/next"
 cp "$top"/payonce*.deb "$top/root/debs"
