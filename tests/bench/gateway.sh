@@ -3,7 +3,6 @@
 # Run it in a build folder.  Needs Node.js 20 and npm.
 set -u
 srcdir=$(dirname "$0")/../..
-export TMPDIR="${TMPDIR:-/tmp}"	# measure on a disk
 # shellcheck source=tests/lib/sandbox.sh
 . "$srcdir/tests/lib/sandbox.sh"
 

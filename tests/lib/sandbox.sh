@@ -15,7 +15,7 @@ if [ "$(id -u)" = 0 ] && command -v setpriv >/dev/null &&
 	echo "user postgres cannot reach $build; skipped"
 	exit 77
 fi
-top=$(mktemp -d "$("$srcdir/tests/lib/scratch-dir")/payonce-sb.XXXXXX")
+top=$(mktemp -d "${TMPDIR:-/tmp}/payonce-sb.XXXXXX")
 chmod 755 "$top"
 dir=$top/s
 checks=0
