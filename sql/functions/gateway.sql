@@ -234,10 +234,19 @@ BEGIN
 	    OR t.status = 'OUTCOME_UNKNOWN' OR h.reason IS NOT NULL
 	    OR (t.status = 'PENDING' AND t.reason = 'budget'))
 	LOOP
-		RETURN NEXT;
 		IF status = 'PENDING' AND reason IN ('budget', 'kind_held') THEN
-			v_blocked := v_blocked || call_id;
+			-- The wait may have just ended, and a host may be claiming it.
+			PERFORM FROM payonce.generation_task t
+			 WHERE t.id = call_answers.task_id AND t.status = 'PENDING'
+			   FOR NO KEY UPDATE SKIP LOCKED;
+			IF FOUND THEN
+				v_blocked := v_blocked || call_id;
+			ELSE
+				CONTINUE WHEN NOT p_all;
+				SELECT NULL, NULL, NULL INTO reason, detail, http_status;
+			END IF;
 		END IF;
+		RETURN NEXT;
 	END LOOP;
 	-- Exactly those whose callers are told why; a hold may change meanwhile.
 	FOR v_task IN
