@@ -203,6 +203,29 @@ START_TEST(a_hold_cancels_no_call_behind_the_barrier)
 }
 END_TEST
 
+START_TEST(a_hold_cancels_no_call_that_a_host_is_claiming)
+{
+	static const char answers[] = "SELECT status, reason IS NULL FROM "
+	    "payonce.call_answers('{1}', p_all => true)";
+	PGconn	*db = pgtest_new_db(), *host = pgtest_connect(db);
+
+	pgtest_exec(db, "SET lock_timeout = '5s'; "
+	    "SELECT payonce.call_begin(1, 'ann', 'print', 'key', 'image', 'm', "
+	    "'{}', NULL, 60); SELECT payonce.hold('image', 'ann', 'why')");
+	pgtest_exec(host, "BEGIN; SELECT FROM payonce.generation_task "
+	    "FOR NO KEY UPDATE");
+	expect(pgtest_list(db, "%s", answers), "PENDING,t");
+	ck_assert_int_eq(pgtest_int(db, "SELECT count(*) FROM "
+	    "payonce.call_answers('{1}')"), 0);
+	pgtest_exec(host, "COMMIT");
+	expect(pgtest_list(db, "%s", answers), "PENDING,f");
+	expect(pgtest_list(db, "SELECT status, dedupe_key IS NULL FROM "
+	    "payonce.generation_task"), "CANCELED,t");
+	PQfinish(host);
+	PQfinish(db);
+}
+END_TEST
+
 START_TEST(a_retry_during_the_restore_attaches)
 {
 	static const char open[] = "SELECT concat(state, task_id, is_old) FROM "
@@ -267,6 +290,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, nothing_is_sent_without_its_input);
 	tcase_add_test(tc, only_paid_tasks_with_a_key_wait);
 	tcase_add_test(tc, a_hold_cancels_no_call_behind_the_barrier);
+	tcase_add_test(tc, a_hold_cancels_no_call_that_a_host_is_claiming);
 	tcase_add_test(tc, a_retry_during_the_restore_attaches);
 	tcase_add_test(tc,
 	    a_restart_does_not_revive_a_gateway_from_before_a_failover);
