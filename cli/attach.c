@@ -39,11 +39,13 @@ int
 attach_init(const struct cli *cli, struct attachments *a, const char *source,
     const char *extra)
 {
-	char	 copy[PATH_MAX];
+	const bool	 is_pipe = source == NULL ||
+			    (strncmp(source, "/dev/", 5) == 0 &&
+			    strncmp(source, "/dev/shm/", 9) != 0);
+	char		 copy[PATH_MAX];
 
 	memset(a, 0, sizeof(*a));
-	(void)strlcpy(copy, source == NULL || strncmp(source, "/dev/", 5) == 0 ?
-	    "" : source, sizeof(copy));
+	(void)strlcpy(copy, is_pipe ? "" : source, sizeof(copy));
 	if (realpath(dirname(copy), a->roots[0]) == NULL)
 		a->roots[0][0] = '\0';
 	if (extra != NULL && realpath(extra, a->roots[1]) == NULL)

@@ -2,7 +2,9 @@
 import base64
 import json
 import os
+import pathlib
 import subprocess
+import tempfile
 import unittest
 
 from rig import HERE, Rig, png, processes, request_of
@@ -114,6 +116,14 @@ class Batch(unittest.TestCase):
         self.assertIn("outside", rig.stderr)
         rig.run("enqueue", "image", "@sub/in.json", "--files", ".", "--dry-run")
         self.assertEqual(len(self.bought()), 1)
+
+    def test_input_in_shared_memory_is_no_pipe(self):
+        with tempfile.TemporaryDirectory(dir="/dev/shm") as name:
+            folder = pathlib.Path(name)
+            folder.chmod(0o755)
+            (folder / "beside.png").write_bytes(png(b"beside"))
+            (folder / "in.json").write_text('{"x": {"$file": "beside.png"}}')
+            rig.run("enqueue", "image", f"@{folder}/in.json", "--dry-run", status=0)
 
     def test_steps_are_retried_together_and_once(self):
         template = json.dumps({"steps": {
