@@ -174,7 +174,10 @@ BEGIN
 			    AND t.reason NOT IN ('refused_for_now',
 			    'order_lost')))
 			  FROM payonce.generation_task t WHERE t.id = c.task_id)
-		 ORDER BY is_leased, c.id LIMIT 1;
+		 -- Lost commits can bring back an unsent call beside its paid retry.
+		 ORDER BY is_leased, (SELECT t.submit_started_at IS NULL
+			FROM payonce.generation_task t WHERE t.id = c.task_id), c.id
+		 LIMIT 1;
 		IF v_old.is_leased THEN
 			RAISE lock_not_available;
 		END IF;
