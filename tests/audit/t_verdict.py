@@ -223,6 +223,7 @@ CASES = [
     ("lost-order", ordered_anew(5).call(20, 30, state="missing")),
     ("paid-twice", ordered_anew(5).charge(7).call(30, 32).charge(31, task=2).row()),
     ("paid-twice-after-loss", ordered_anew(11).charge(12).call(30, 32).charge(31, task=2).row()),
+    ("paid-twice-after-loss", ordered_anew(11).charge(12).call(30, 32).charge(31, task=9).row()),
     ("", canceled_by_hold(12)),
     ("lost-order", canceled_by_hold(20)),
     ("", detached(11)),

@@ -80,7 +80,7 @@ class Books:
         """
         seen = [(e["at"], e["number"]) for e in self.of("number", tag) if e["of"] == "task"]
         seen += [(e["at"], e["task"]) for e in self.of("charge", tag)]
-        billed = {e["task"] for e in self.of("charge", tag)}
+        billed = {e["task"] for e in self.of("charge", tag) if e["at"] < failover["promoted"]}
         for call in [] if self.orders[tag]["key"] else self.of("call", tag):
             earlier = {task for at, task in seen if at < call["at"]}
             if failover["began"] < call["at"] and earlier and earlier.isdisjoint(billed) and any(
