@@ -253,6 +253,29 @@ START_TEST(a_retry_during_the_restore_attaches)
 }
 END_TEST
 
+static char *
+open_without_key(PGconn *db, int gateway, const char *token)
+{
+	return pgtest_list(db, "SELECT concat(state, task_id, is_old) FROM "
+	    "payonce.call_open(%d, 'h', 'ann', 'print', NULL, 'image', 'm', "
+	    "'{\"a\": 1}', NULL, 60, 0, '{}', '%s', 'W')", gateway, token);
+}
+
+START_TEST(a_retry_prefers_the_restored_call_to_an_unsent_one)
+{
+	PGconn	*db = pgtest_new_db();
+
+	expect(open_without_key(db, 1, "first"), "1f");
+	expect(open_without_key(db, 1, "second"), "2f");
+	pgtest_exec(db, "CREATE TABLE receipt AS SELECT * FROM " CLAIM
+	    " WHERE id = 2; DELETE FROM payonce.task_event WHERE task_id = 2; "
+	    "DELETE FROM payonce.generation_task WHERE id = 2");
+	expect(replay(db, "result"), "forgotten,0");
+	expect(open_without_key(db, 2, "third"), "2t");
+	PQfinish(db);
+}
+END_TEST
+
 START_TEST(a_restart_does_not_revive_a_gateway_from_before_a_failover)
 {
 	static const char gone[] = "SELECT payonce.gateway_is_gone(c) FROM "
@@ -292,6 +315,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, a_hold_cancels_no_call_behind_the_barrier);
 	tcase_add_test(tc, a_hold_cancels_no_call_that_a_host_is_claiming);
 	tcase_add_test(tc, a_retry_during_the_restore_attaches);
+	tcase_add_test(tc, a_retry_prefers_the_restored_call_to_an_unsent_one);
 	tcase_add_test(tc,
 	    a_restart_does_not_revive_a_gateway_from_before_a_failover);
 	return suite_run(suite);
