@@ -221,6 +221,8 @@ CASES = [
     ("no-reply", unsent("missing").failover().charge().row().call(40, None)),
     ("", ordered_anew(11).call(20, 30, state="missing")),
     ("lost-order", ordered_anew(5).call(20, 30, state="missing")),
+    ("", ordered_anew(8.5).call(20, 30, state="missing")),
+    ("lost-order", ordered_anew(8.5).call(20, 30, state="missing").row(content=None)),
     ("paid-twice", ordered_anew(5).charge(7).call(30, 32).charge(31, task=2).row()),
     ("paid-twice-after-loss", ordered_anew(11).charge(12).call(30, 32).charge(31, task=2).row()),
     ("paid-twice-after-loss", ordered_anew(11).charge(12).call(30, 32).charge(31, task=9).row()),

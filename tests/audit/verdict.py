@@ -83,8 +83,12 @@ class Books:
         billed = {e["task"] for e in self.of("charge", tag) if e["at"] < failover["promoted"]}
         for call in [] if self.orders[tag]["key"] else self.of("call", tag):
             earlier = {task for at, task in seen if at < call["at"]}
-            if failover["began"] < call["at"] and earlier and earlier.isdisjoint(billed) and any(
-                    at < failover["promoted"] and task not in earlier for at, task in seen):
+            # A call that began before may have been admitted later; its row is then missing.
+            known = earlier if failover["began"] < call["at"] else earlier | {
+                row["id"] for row in self.rows[tag]}
+            if earlier and earlier.isdisjoint(billed) and any(
+                    failover["began"] < at < failover["promoted"] and task not in known
+                    for at, task in seen):
                 return True
         return False
 
