@@ -1,0 +1,1 @@
+-- Decisions and addresses of named runs; see functions/run.sql.
