@@ -64,6 +64,8 @@ libcli_a_SOURCES = \
 	cli/money/merge.c \
 	cli/money/merge.h \
 	cli/run/command.c \
+	cli/run/own.c \
+	cli/run/own.h \
 	cli/run/report.c \
 	cli/run/run.c \
 	cli/run/run.h \

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/run/own.h"
 #include "cli/run/run.h"
 #include "cli/run/sdks.h"
-#include "cli/sandbox/sandbox.h"
 #include "common/buf.h"
 #include "common/codec.h"
 #include "common/conf/conf.h"
@@ -122,7 +122,7 @@ try_sdk_keys(struct attempt *a, const char *limit)
 {
 	const char	*key, *url;
 
-	for (const struct sdk *s = sdks; s < sdks + SDKS; s++) {
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
 		if (a->status != 401 || (key = sdk_value(s->keys)) == NULL)
 			continue;
 		/* A vendor's key must not go to another machine. */
@@ -218,7 +218,7 @@ export_variables(const struct attempt *a, bool is_own)
 	int		 rc = setenv("PAYONCE_RUN_URL", a->url, 1) |
 			    setenv("PAYONCE_KEY", a->key, 1);
 
-	for (const struct sdk *s = sdks; s < sdks + SDKS; s++)
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
 		if (path_for(a, s, is_own, path, sizeof(path))) {
 			url = mem_printf("%s%s", a->url, path);
 			rc |= url != NULL ? sdk_redirect(s, url, a->key) : -1;
@@ -271,16 +271,12 @@ int
 cmd_run(struct cli *cli, int argc, char **argv)
 {
 	struct attempt		 a = { .cli = cli };
-	struct real_options	 real = { .provider = NULL };
-	struct share		 share = { .fd = -1 };
+	struct own		 instance = { .origin = NULL };
 	const char		*limit = NULL, *key_file = NULL;
 	bool			 is_own = false;
 	const struct opt	 opts[] = { { "limit", &limit, NULL },
 	    { "key-file", &key_file, NULL }, { "real-money", NULL, &is_own },
-	    { "state", &real.state, NULL },
-	    { "settings", &real.settings, NULL },
-	    { "estimate", &real.estimate, NULL },
-	    { "concurrency", &real.concurrency, NULL } };
+	    OWN_OPTIONS(instance) };
 	int			 own = 0, rc;
 
 	while (own < argc && strcmp(argv[own], "--") != 0)
@@ -294,20 +290,20 @@ cmd_run(struct cli *cli, int argc, char **argv)
 	a.name = argv[0];
 	if ((rc = check_words(cli, a.name, limit)) != 0)
 		return rc;
-	if (is_own ? key_file != NULL : real_has_options(&real))
+	if (is_own ? key_file != NULL : own_has_options(&instance))
 		return cli_usage(cli, is_own ? "--real-money takes its keys "
 		    "from the environment" : "--state, --settings, --estimate "
 		    "and --concurrency need --real-money");
 	if (!is_own)
 		rc = find_gateway(&a, key_file);
-	else if ((rc = share_join(cli, &real, &share)) == 0) {
-		a.origin = mem_strdup(share.origin);
-		a.key = mem_strdup(share.key);
+	else if ((rc = own_join(cli, &instance)) == 0) {
+		a.origin = mem_strdup(instance.origin);
+		a.key = mem_strdup(instance.key);
 	}
-	if (rc == 0 && (rc = begin(&a, limit, share.vendors)) == 0 &&
+	if (rc == 0 && (rc = begin(&a, limit, instance.vendors)) == 0 &&
 	    (rc = export_variables(&a, is_own)) == 0)
 		rc = finish(&a, command_run(cli, argv + own + 1));
-	fd_close(&share.fd);
+	own_leave(&instance);
 	buf_done(&a.report);
 	mem_free(a.origin);
 	mem_free(a.key);

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct sdk	 sdks[SDKS] = {
+static const struct sdk	 sdks[SDKS + 1] = {
 	{ "openai", { "OPENAI_API_KEY" },
 	    { "OPENAI_BASE_URL", "OPENAI_API_BASE" }, "" },
 	{ "anthropic", { "ANTHROPIC_API_KEY" }, { "ANTHROPIC_BASE_URL",
@@ -44,6 +44,12 @@ const struct sdk	 sdks[SDKS] = {
 	{ .vendor = "together", .keys = { "TOGETHER_API_KEY" } },
 	{ .vendor = "xai", .keys = { "XAI_API_KEY" } }
 };
+
+const struct sdk *
+sdks_list(void)
+{
+	return sdks;
+}
 
 const char *
 sdk_variable(const char *const *names)

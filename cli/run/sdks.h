@@ -12,9 +12,10 @@ struct sdk {
 	const char	*path;		/* what the SDK appends to such a URL */
 };
 
-enum { SDKS = 25 };
-extern const struct sdk	 sdks[SDKS];
+enum { SDKS = 128 };
 
+/* At most SDKS entries, followed by one whose vendor is NULL. */
+const struct sdk *sdks_list(void);
 /* The first of these variables that is set and not empty, or NULL. */
 const char	*sdk_variable(const char *const *names);
 /* Its value, or NULL. */

@@ -127,9 +127,9 @@ store_key(struct sandbox *sb, const struct conf *conf)
 	(void)snprintf(variable, sizeof(variable), "%s_API_KEY", name);
 	for (char *p = variable; *p != '\0'; p++)
 		*p = (char)toupper((unsigned char)*p);
-	for (size_t i = SDKS; i-- > 0;)
-		if (strcmp(name, sdks[i].vendor) == 0)
-			usual = sdks[i].keys[0];
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
+		if (usual == variable && strcmp(name, s->vendor) == 0)
+			usual = s->keys[0];
 	take_variable(sb, usual);
 	take_variable(sb, variable);
 	len = sb->key != NULL ? strlen(sb->key) : 0;

@@ -31,7 +31,7 @@ vendors_put_environment(struct buf *out)
 {
 	const char	*key, *url;
 
-	for (const struct sdk *s = sdks; s < sdks + SDKS; s++) {
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
 		if ((key = sdk_variable(s->keys)) == NULL)
 			continue;
 		url = sdk_variable(s->urls);
@@ -43,7 +43,7 @@ vendors_put_environment(struct buf *out)
 void
 vendors_clear_environment(void)
 {
-	for (const struct sdk *s = sdks; s < sdks + SDKS; s++)
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
 		for (size_t i = 0; s->keys[i] != NULL; i++)
 			(void)unsetenv(s->keys[i]);
 }
@@ -85,7 +85,7 @@ static const char *
 add_vendor(struct sandbox *sb, const struct conf *conf, const struct sdk *s,
     char *key, const char *url, struct buf *text)
 {
-	char		**known = &sb->vendors[s - sdks], *identity;
+	char		**known = &sb->vendors[s - sdks_list()], *identity;
 	const char	 *api, *fault;
 	size_t		  len = strlen(key), at = 0;
 
@@ -124,13 +124,14 @@ vendors_add(struct sandbox *sb, const struct conf *conf, char *list,
 	while ((entry = strsep(&list, "\x1e")) != NULL && fault == NULL) {
 		name = strsep(&entry, "\x1f");
 		key = strsep(&entry, "\x1f");
-		for (s = sdks; s < sdks + SDKS && strcmp(s->vendor, name) != 0;)
+		for (s = sdks_list(); s->vendor != NULL &&
+		    strcmp(s->vendor, name) != 0;)
 			s++;
 		/* Of a vendor's two keys, the first counts. */
-		if (entry == NULL || s == sdks + SDKS || is_seen[s - sdks] ||
-		    first_api(conf, name) == NULL)
+		if (entry == NULL || s->vendor == NULL ||
+		    is_seen[s - sdks_list()] || first_api(conf, name) == NULL)
 			continue;
-		is_seen[s - sdks] = true;
+		is_seen[s - sdks_list()] = true;
 		last = s->vendor;
 		if ((fault = add_vendor(sb, conf, s, key, entry, text)) == NULL)
 			(void)buf_printf(said, "%s%s", buf_left(said) > 0 ?
@@ -155,7 +156,7 @@ vendors_done(struct sandbox *sb)
 		if (sb->vendors[i] == NULL)
 			continue;
 		(void)snprintf(path, sizeof(path), "%s/secrets/%s", sb->dir,
-		    sdks[i].vendor);
+		    sdks_list()[i].vendor);
 		(void)unlink(path);
 		mem_free_secret(sb->vendors[i], strlen(sb->vendors[i]));
 	}

@@ -1,0 +1,34 @@
+/*
+ * own.h - payonce run --real-money: the private instance that serves the run.
+ */
+#ifndef PAYONCE_CLI_RUN_OWN_H
+#define PAYONCE_CLI_RUN_OWN_H
+
+#include "cli/cli.h"
+#include "cli/sandbox/sandbox.h"
+
+#define OWN_OPTIONS(o)							\
+	{ "state", &(o).options.state, NULL },				\
+	{ "settings", &(o).options.settings, NULL },			\
+	{ "estimate", &(o).options.estimate, NULL },			\
+	{ "concurrency", &(o).options.concurrency, NULL }
+
+struct own {
+	struct real_options	 options;
+	struct share		 share;
+	/* own_join() sets the rest. */
+	const char		*origin;	/* of the gateway */
+	const char		*key;		/* the client key */
+	const char		*vendors;	/* separated by blanks */
+	const char		*state;		/* the directory */
+	bool			 has_state_option;
+	char			 conf[PATH_MAX + 16];
+};
+
+bool	own_has_options(const struct own *);
+/* Joins the instance, or starts it; 0 or an exit code. */
+int	own_join(struct cli *, struct own *);
+/* Lets the instance stop.  It may be called without own_join(). */
+void	own_leave(struct own *);
+
+#endif
