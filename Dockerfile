@@ -11,7 +11,6 @@ COPY --from=build /src/*.deb /tmp/
 RUN useradd --uid 10001 --user-group --home-dir /var/lib/payonce payonce && \
     apt-get update && \
     apt-get install -y --no-install-recommends systemd-standalone-sysusers \
-        xlsx2csv \
         tzdata /tmp/*.deb && \
     rm -rf /tmp/*.deb /var/lib/apt/lists/* && \
     install -d -o payonce -g payonce -m 750 /var/lib/payonce && \

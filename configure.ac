@@ -97,6 +97,8 @@ PKG_CHECK_MODULES([EVHTTP], [libevent_extra])
 PKG_CHECK_MODULES([DECODE], [zlib libzstd])
 PKG_CHECK_MODULES([PQ], [libpq >= 14])
 PKG_CHECK_MODULES([CURL], [libcurl >= 7.80 libssl libcrypto])
+# for workbooks
+PKG_CHECK_MODULES([XLSX], [libzip >= 1.0 expat >= 2.2])
 PKG_CHECK_MODULES([CONFUSE], [libconfuse])
 # for payonce-mock and the tests
 PKG_CHECK_MODULES([JSON], [json-c])

@@ -66,4 +66,5 @@ libtest_a_CPPFLAGS = $(AM_CPPFLAGS) -DTEST_SRCDIR='"$(abs_top_srcdir)"' \
 LDADD = libtest.a libcli.a libgateway.a libserver.a libreport.a $(CSV_LIBS) \
 	libsupervisor.a libworker.a libtransfer.a libconfine.a $(LIBS_CONFIG) \
 	$(LIBS_PROVIDER) $(LIBS_PROTO) $(LIBS_SQL) $(LIBS_COMMON) \
-	$(CHECK_LIBS) $(CURL_LIBS) $(EVENT_LIBS) $(JSON_LIBS) $(SECCOMP_LIBS)
+	$(CHECK_LIBS) $(CURL_LIBS) $(EVENT_LIBS) $(JSON_LIBS) $(SECCOMP_LIBS) \
+	$(XLSX_LIBS)
