@@ -19,6 +19,7 @@ libcli_a_SOURCES = \
 	cli/batch/fields.c \
 	cli/batch/fill.c \
 	cli/batch/follow.c \
+	cli/batch/kept.c \
 	cli/batch/output.c \
 	cli/batch/parked.c \
 	cli/batch/prompt.c \
@@ -99,7 +100,7 @@ bin_PROGRAMS += payonce
 payonce_SOURCES = cli/main.c
 payonce_CFLAGS = $(AM_CFLAGS) $(PQ_CFLAGS)
 payonce_LDADD = libcli.a $(LIBS_SERVER) $(LIBS_TRANSFER) \
-	$(PQ_LIBS) $(EVHTTP_LIBS)
+	$(PQ_LIBS) $(EVHTTP_LIBS) $(XLSX_LIBS)
 
 # where a build tree finds the files that an installation has in etc/
 noinst_DATA += uninstalled.dir

@@ -1,6 +1,7 @@
 /*
  * answers.c - a row of answers.csv and answers.jsonl: its cells and its answer.
  */
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -163,27 +164,90 @@ read_value(const PGresult *res, int row, struct buf *ret)
 	    PO_ENOMEM ? 0 : PO_ENOMEM;
 }
 
+/* The columns of the sheet may have given the title another suffix. */
+static bool
+is_title_of(struct jtext key, const char *name)
+{
+	char	*text = NULL;
+	bool	 is = jtext_starts(key, name) &&
+		    jtext_dup_text(key, &text) == 0 &&
+		    fnmatch("_[0-9]*", text + strlen(name), 0) == 0;
+
+	mem_free(text);
+	return is;
+}
+
+/* The answer's members are the last ones of a line of answers.jsonl. */
+static struct jtext
+kept_member(const struct answers *a, struct jtext line, const char *name)
+{
+	struct jtext_iter	 it;
+	struct jtext		 key, value, found = { NULL, 0 };
+	size_t			 left = 0;
+
+	for (jtext_iter_init(&it, line); jtext_iter_next(&it, &key, &value);)
+		left++;
+	for (jtext_iter_init(&it, line); jtext_iter_next(&it, &key, &value);) {
+		if (left-- > a->count)
+			continue;
+		if (jtext_is(key, name))
+			return value;
+		if (found.at == NULL && is_title_of(key, name))
+			found = value;
+	}
+	return found;
+}
+
+static int
+read_kept(const struct answers *a, struct jtext line, struct buf *value)
+{
+	const struct prompt	*p = &a->batch->prompt;
+	const struct jtext	 whole = kept_member(a, line, "answer");
+	int			 rc;
+
+	buf_reset(value);
+	if (p->nfields == 0)
+		return whole.at != NULL ? buf_put(value, whole.at, whole.len) :
+		    0;
+	rc = buf_putc(value, '{');
+	for (size_t i = 0; rc == 0 && i < p->nfields; i++)
+		rc = put_member(value, p->fields[i], kept_member(a, line,
+		    p->fields[i]));
+	return rc != 0 ? rc : buf_putc(value, '}');
+}
+
 int
 answers_put_row(const struct answers *a, const struct slot *slot,
-    const PGresult *res, int row, struct buf *csv, struct buf *jsonl)
+    const PGresult *res, int row, const char *kept, struct buf *csv,
+    struct buf *jsonl)
 {
 	FILE		*cells = a->batch->cells;
-	struct buf	 value;
+	struct buf	 value, earlier;
+	struct jtext	 embedding = { NULL, 0 };
 	char		*line = NULL;
 	size_t		 cap = 0;
 	ssize_t		 len = 0;
 	int		 rc = read_value(res, row, &value);
 
+	buf_init(&earlier, jsonl->max);
+	if (rc == 0 && kept != NULL &&
+	    (rc = jtext_clean_saved(kept, strlen(kept), &earlier)) == 0 &&
+	    (rc = read_kept(a, jtext_of(&earlier), &value)) == 0 &&
+	    buf_left(&value) == 0)
+		embedding = kept_member(a, jtext_of(&earlier), extras[0]);
 	if (rc == 0 && (fseeko(cells, slot->cells_at, SEEK_SET) != 0 ||
 	    (len = getline(&line, &cap, cells)) <= 0))
 		rc = PO_EIO;
 	if (rc == 0)
 		rc = put_lines(a, (struct jtext){ line, (size_t)len - 1 },
-		    jtext_of(&value), db_text(res, row, "embedding") != NULL,
-		    csv, jsonl);
+		    jtext_of(&value), embedding.at != NULL ||
+		    db_text(res, row, "embedding") != NULL, csv, jsonl);
+	if (rc == 0 && embedding.at != NULL)
+		rc = put_member(jsonl, a->titles[a->count], embedding);
 	if (rc == 0 && (rc = put_extras(a, res, row, jsonl)) == 0)
 		rc = buf_puts(jsonl, "}\n");
 	free(line);
+	buf_done(&earlier);
 	buf_done(&value);
 	return rc;
 }

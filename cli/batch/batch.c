@@ -337,7 +337,7 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli, "--no-wait needs an installed service");
 	if (o.limit != NULL && !opts_i64(cli, "--limit", o.limit, 1, &b.limit))
 		return EXIT_CODE_USAGE;
-	b.retries_unusable = o.is_retry && o.prompt != NULL;
+	b.is_retry = o.is_retry;
 	b.kind = o.real.provider = argv[0];
 	b.path = argv[1];
 	o.real.model = b.model;

@@ -26,6 +26,9 @@ struct slot {
 	off_t		cells_at;	/* in batch.cells */
 	int64_t		digest;		/* as enqueued */
 	int64_t		seen;		/* its tasks' states when last read */
+	int64_t		hash;		/* of its line of answers.jsonl */
+	int64_t		task;		/* that answered; negative: unusably */
+	bool		is_indexed;	/* kept.c has recorded these two */
 	bool		is_member;	/* --limit has not left it out */
 	bool		is_final;	/* it has succeeded and is saved */
 };
@@ -53,7 +56,7 @@ struct batch {
 	const char		*attach_columns;
 	const char		*ignored_columns;
 	const char		*redo[REPEATS_MAX + 1];	/* "a,b" each */
-	bool			 retries_unusable;
+	bool			 is_retry;
 	int64_t			 limit;			/* 0: all rows */
 	struct buf		 template;		/* empty: none */
 	bool			 has_steps;		/* it is a job */
@@ -78,6 +81,9 @@ struct batch {
 	size_t			 succeeded;		/* rows, at the end */
 	size_t			 unusable;		/* answers, the same */
 	size_t			 unsaved;		/* results not copied */
+	size_t			 purged;		/* rows without a copy */
+	char			 purged_names[200];	/* the first of them */
+	bool			 has_replaced;		/* the listings */
 };
 
 enum field_use { FIELD_UNUSED, FIELD_SENT, FIELD_ATTACHED };
@@ -174,6 +180,7 @@ struct output {
 	void		*names;		/* of rows, and of the files saved */
 	struct buf	 files;		/* of the current row */
 	char		 error[512];	/* why those are incomplete, or "" */
+	bool		 is_purged;	/* its result is erased */
 };
 
 /* Sets batch.key from dedupe, the directory's marker, or its path. */
@@ -190,7 +197,25 @@ int	output_save_row(struct output *, const char *name, const char *files);
 FILE	*output_begin_listing(const struct output *);
 int	output_end_listing(struct output *, FILE *, const char *name,
 	    bool keeps_edits);
+/* Lists the files of a purged row, "a.png|a~2.png", if all are still there. */
+bool	output_keep_files(struct output *, const char *files);
+/* Moves a file to replaced/, if it exists; false with errno. */
+bool	output_set_aside(const struct output *, const char *name);
 void	output_set_aside_stale(struct output *);
+
+/* kept.c: all but the first need the lock on the directory */
+
+struct kept;
+
+int64_t	kept_hash(const struct batch *, const char *line, size_t len);
+int	kept_open(struct output *, struct kept **ret);
+void	kept_close(struct kept *);
+/* Moves the listings to replaced/ unless the slots have all their answers. */
+int	kept_protect(struct kept *);
+void	kept_note_written(struct kept *);
+/* A task's earlier line (to free(3)) and its files in results.csv, or NULL. */
+int	kept_find(struct kept *, int64_t task, const char *name,
+	    char **ret_line, const char **ret_files);
 
 /* answers.c: res is a result of payonce.batch_read(); 0 or a negative code */
 
@@ -203,8 +228,10 @@ struct answers {
 int	answers_init(struct answers *, struct batch *);
 void	answers_done(struct answers *);
 int	answers_put_header(const struct answers *, struct buf *csv);
+/* kept is NULL, or the row's earlier line, whose answer is then listed. */
 int	answers_put_row(const struct answers *, const struct slot *,
-	    const PGresult *res, int row, struct buf *csv, struct buf *jsonl);
+	    const PGresult *res, int row, const char *kept, struct buf *csv,
+	    struct buf *jsonl);
 /* Prints the rows as a table. */
 void	answers_show(const struct answers *, const PGresult *res);
 

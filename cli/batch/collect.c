@@ -30,6 +30,7 @@ struct collector {
 	struct batch	*batch;
 	struct output	 output;
 	struct answers	 answers;
+	struct kept	*kept;
 	FILE		*spool;
 	off_t		 spooled;
 	struct buf	 lines[LISTINGS];
@@ -81,6 +82,7 @@ int
 collect_open(struct batch *b, struct collector **ret)
 {
 	struct collector	*c = *ret = mem_alloc(sizeof(*c));
+	int			 rc;
 
 	if (c == NULL)
 		return output_fail(b);
@@ -92,6 +94,11 @@ collect_open(struct batch *b, struct collector **ret)
 	buf_init(&c->array, 16 * (size_t)POLL_ROWS);
 	if (output_open(&c->output, b) != 0)
 		return EXIT_CODE_FAILED;
+	(void)flock(c->output.dir, LOCK_EX);
+	rc = kept_open(&c->output, &c->kept);
+	(void)flock(c->output.dir, LOCK_UN);
+	if (rc != 0)
+		return rc;
 	return answers_init(&c->answers, b) != 0 ||
 	    (c->spool = tmpfile()) == NULL ? output_fail(b) : 0;
 }
@@ -105,6 +112,7 @@ collect_close(struct collector *c)
 		buf_done(&c->lines[i]);
 	buf_done(&c->array);
 	answers_done(&c->answers);
+	kept_close(c->kept);
 	output_close(&c->output);
 	if (c->spool != NULL)
 		(void)fclose(c->spool);
@@ -155,8 +163,9 @@ put_result(struct collector *c, const PGresult *res, int i)
 	const bool		 is_unsaved = o->error[0] != '\0';
 	const char		*fault = db_text(res, i, "fault");
 	const char		*cells[] = { db_text(res, i, "name"),
-	    db_text(res, i, "line"), is_unsaved ? "not copied" : fault != NULL ?
-	    fault : words_status(db_text(res, i, "status")),
+	    db_text(res, i, "line"), is_unsaved ? "not copied" : o->is_purged ?
+	    "purged" : fault != NULL ? fault :
+	    words_status(db_text(res, i, "status")),
 	    buf_text(&o->files), db_text(res, i, "cost"),
 	    db_text(res, i, "currency"),
 	    is_unsaved ? o->error : db_text(res, i, "error"),
@@ -167,13 +176,17 @@ put_result(struct collector *c, const PGresult *res, int i)
 }
 
 static int
-spool_row(struct collector *c, struct slot *s, const PGresult *res, int i)
+spool_row(struct collector *c, struct slot *s, const PGresult *res, int i,
+    const char *kept)
 {
 	for (int n = 0; n < LISTINGS; n++)
 		buf_reset(&c->lines[n]);
 	if (put_result(c, res, i) != 0 || answers_put_row(&c->answers, s, res,
-	    i, &c->lines[ANSWERS_CSV], &c->lines[ANSWERS_JSONL]) != 0)
+	    i, kept, &c->lines[ANSWERS_CSV], &c->lines[ANSWERS_JSONL]) != 0)
 		return output_fail(c->batch);
+	s->hash = kept_hash(c->batch, buf_text(&c->lines[ANSWERS_JSONL]),
+	    buf_left(&c->lines[ANSWERS_JSONL]));
+	s->is_indexed = false;
 	s->at = c->spooled;
 	for (int n = 0; n < LISTINGS; n++) {
 		s->len[n] = (uint32_t)buf_left(&c->lines[n]);
@@ -185,31 +198,63 @@ spool_row(struct collector *c, struct slot *s, const PGresult *res, int i)
 	return 0;
 }
 
+/* A row counts as purged only if the directory has no copy of its result. */
+static int
+find_kept(struct collector *c, const PGresult *res, int i, char **ret_line)
+{
+	struct batch	*b = c->batch;
+	const char	*name = db_text(res, i, "name"), *files;
+	const size_t	 len = strlen(b->purged_names);
+
+	if (kept_find(c->kept, db_i64(res, i, "task", 0), name, ret_line,
+	    &files) != 0)
+		return EXIT_CODE_FAILED;
+	if ((files != NULL && output_keep_files(&c->output, files)) ||
+	    (files == NULL && *ret_line != NULL))
+		c->output.is_purged = false;
+	else if (len + strlen(name) + 1 < sizeof(b->purged_names))
+		(void)snprintf(b->purged_names + len, sizeof(b->purged_names) -
+		    len, "%s%s", len > 0 ? "," : "", name);
+	return 0;
+}
+
 static int
 take_row(struct collector *c, const PGresult *res, int i)
 {
 	struct batch	*b = c->batch;
 	struct slot	*s = find_slot(b, res, i);
 	const char	*error = c->output.error;
+	const bool	 is_unusable = db_text(res, i, "fault") != NULL;
+	char		*kept = NULL;
+	int		 rc;
 
 	/* The line may be another file's by now; collect_finish() says so. */
 	if (s == NULL || s->digest != db_i64(res, i, "digest", 0))
 		return 0;
 	if (output_save_row(&c->output, db_text(res, i, "name"),
-	    db_text(res, i, "files")) != 0)
+	    db_text(res, i, "files")) != 0 ||
+	    (c->output.is_purged && find_kept(c, res, i, &kept) != 0)) {
+		free(kept);
 		return EXIT_CODE_FAILED;
+	}
 	if (error[0] != '\0' && c->is_last && b->unsaved++ == 0)
 		term_wrap(b->cli, stderr, "payonce batch: ", "  ", error);
 	s->is_final = error[0] == '\0' &&
 	    strcmp(db_text(res, i, "status"), "SUCCEEDED") == 0;
-	if (s->is_final && db_text(res, i, "fault") != NULL)
+	if (s->is_final && c->output.is_purged)
+		b->purged++;
+	else if (s->is_final && is_unusable)
 		b->unusable++;
 	else if (s->is_final)
 		b->succeeded++;
-	c->has_answers |= db_text(res, i, "value") != NULL ||
-	    db_text(res, i, "embedding") != NULL ||
-	    db_text(res, i, "fault") != NULL;
-	return spool_row(c, s, res, i);
+	s->task = is_unusable ? -db_i64(res, i, "task", 0) : kept != NULL ||
+	    db_text(res, i, "value") != NULL ||
+	    db_text(res, i, "embedding") != NULL ? db_i64(res, i, "task", 0) :
+	    0;
+	c->has_answers |= s->task != 0;
+	rc = spool_row(c, s, res, i, kept);
+	free(kept);
+	return rc;
 }
 
 static int
@@ -293,8 +338,10 @@ write_answers(struct collector *c)
 	if (!c->has_answers || !c->is_dirty)
 		return 0;
 	(void)flock(c->output.dir, LOCK_EX);
-	if ((rc = write_listing(c, ANSWERS_CSV)) == 0)
-		rc = write_listing(c, ANSWERS_JSONL);
+	if ((rc = kept_protect(c->kept)) == 0 &&
+	    (rc = write_listing(c, ANSWERS_CSV)) == 0 &&
+	    (rc = write_listing(c, ANSWERS_JSONL)) == 0)
+		kept_note_written(c->kept);
 	(void)flock(c->output.dir, LOCK_UN);
 	c->is_dirty = false;
 	c->write_at = mono_add_ms(mono_now(),

@@ -81,6 +81,20 @@ project(struct batch *b)
 }
 
 static void
+advise_purged(const struct batch *b)
+{
+	char	*clean = term_clean(b->purged_names);
+	char	*names = clean != NULL ? words_quote(clean) : NULL;
+
+	(void)printf("next: %zu rows were purged, and the directory has no "
+	    "record of their results;\n      results.csv lists them, and "
+	    "--redo %s buys them again\n", b->purged, names != NULL ? names :
+	    "NAMES");
+	mem_free(names);
+	mem_free(clean);
+}
+
+static void
 advise(struct batch *b, const struct progress *p, bool has_answers,
     const struct real_options *real)
 {
@@ -89,6 +103,11 @@ advise(struct batch *b, const struct progress *p, bool has_answers,
 	(void)printf(has_answers ? "answers are in %s/answers.csv; results.csv "
 	    "has each row's status\n" : "results are in %s; results.csv lists "
 	    "every row\n", b->out);
+	if (b->has_replaced)
+		(void)printf("the earlier answers.csv is in %s/replaced\n",
+		    b->out);
+	if (b->purged > 0)
+		advise_purged(b);
 	if (b->members < b->nrows)
 		(void)printf("next: run this command without --limit to buy "
 		    "the rest (%zu of %zu rows)\n", b->nrows - b->members,
@@ -118,10 +137,11 @@ print_json(struct batch *b, const struct progress *p)
 {
 	(void)printf("{\"job\":%s,\"rows\":%zu,\"succeeded\":%lld,"
 	    "\"failed\":%lld,\"canceled\":%lld,\"parked\":%lld,"
-	    "\"open\":%lld,\"not_copied\":%zu,\"unusable\":%lld", b->job,
-	    b->nrows, (long long)p->done, (long long)p->failed,
+	    "\"open\":%lld,\"not_copied\":%zu,\"unusable\":%lld,"
+	    "\"purged\":%zu", b->job, b->nrows,
+	    (long long)p->done, (long long)p->failed,
 	    (long long)p->canceled, (long long)p->parked, (long long)p->open,
-	    b->unsaved, (long long)p->unusable);
+	    b->unsaved, (long long)p->unusable, b->purged);
 	if (b->limit > 0)
 		project(b);
 	(void)puts("}");
@@ -143,7 +163,7 @@ watch(struct batch *b, struct collector *c, const struct real_options *real,
 		if (collect_rows(c, is_due, &is_idle) != 0)
 			return EXIT_CODE_FAILED;
 		if (wait_is_interrupted() ||
-		    b->succeeded + b->unusable == b->members)
+		    b->succeeded + b->unusable + b->purged == b->members)
 			return 0;
 		if (!is_due && !is_idle)
 			continue;

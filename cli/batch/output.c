@@ -133,8 +133,8 @@ map_file(int dir, const char *path, size_t *ret_len)
 	return data == MAP_FAILED ? NULL : data;
 }
 
-static bool
-set_aside(const struct output *o, const char *name)
+bool
+output_set_aside(const struct output *o, const char *name)
 {
 	char		 to[2 * NAME_MAX];
 	struct stat	 st;
@@ -171,7 +171,7 @@ save(const struct output *o, const char *name, const void *data, size_t len)
 	if (is_done || (fd = open_part(o, ".file.part")) == -1)
 		return is_done;
 	is_done = fd_write_all(fd, data, len) == 0;
-	return close(fd) == 0 && is_done && set_aside(o, name) &&
+	return close(fd) == 0 && is_done && output_set_aside(o, name) &&
 	    renameat(o->dir, ".file.part", o->dir, name) == 0;
 }
 
@@ -245,8 +245,7 @@ save_file(struct output *o, const char *row, int number, struct jtext file)
 	int				 i = 0;
 
 	if (!jtext_is_empty(jtext_child(file, "purged"))) {
-		(void)strlcpy(o->error, "a result was purged",
-		    sizeof(o->error));
+		o->is_purged = true;
 		return;
 	}
 	while (i < 3 && jtext_is_empty(jtext_child(file, members[i])))
@@ -284,6 +283,7 @@ output_save_row(struct output *o, const char *name, const char *files)
 	buf_init(&b, 4 * INPUT_BYTES_MAX);
 	buf_reset(&o->files);
 	o->error[0] = '\0';
+	o->is_purged = false;
 	if (files != NULL && (is_ok = jtext_clean(files, strlen(files),
 	    &b) == 0)) {
 		jtext_iter_init(&it, jtext_of(&b));
@@ -291,8 +291,24 @@ output_save_row(struct output *o, const char *name, const char *files)
 			save_file(o, name, n, file);
 	}
 	buf_done(&b);
-	return is_ok && (o->error[0] != '\0' || remember(o, name, "/")) ? 0 :
-	    output_fail(o->batch);
+	return is_ok && (o->error[0] != '\0' || o->is_purged ||
+	    remember(o, name, "/")) ? 0 : output_fail(o->batch);
+}
+
+bool
+output_keep_files(struct output *o, const char *files)
+{
+	char	 name[NAME_MAX + 1];
+	size_t	 len;
+
+	for (const char *s = files; *s != '\0'; s += len + (s[len] == '|')) {
+		len = strcspn(s, "|");
+		(void)snprintf(name, sizeof(name), "%.*s", (int)len, s);
+		if (faccessat(o->dir, name, F_OK, 0) != 0)
+			return false;
+	}
+	buf_reset(&o->files);
+	return buf_puts(&o->files, files) == 0;
 }
 
 /* An earlier result must not pass for that of a row that has changed. */
@@ -312,7 +328,7 @@ output_set_aside_stale(struct output *o)
 		    (int)(end - e->d_name), e->d_name);
 		if (tfind(row, &o->names, compare_names) != NULL &&
 		    tfind(e->d_name, &o->names, compare_names) == NULL)
-			(void)set_aside(o, e->d_name);
+			(void)output_set_aside(o, e->d_name);
 	}
 	if (dir != NULL)
 		(void)closedir(dir);
@@ -356,7 +372,7 @@ keep_edited(const struct output *o, const char *name)
 	    len == strlen(stamp) && memcmp(old, stamp, len) == 0;
 	if (old != NULL)
 		(void)munmap(old, len + 1);
-	if ((!is_ours && !set_aside(o, name)) ||
+	if ((!is_ours && !output_set_aside(o, name)) ||
 	    !read_stamp(o, LISTING_PART, stamp) ||
 	    (fd = open_part(o, path)) == -1)
 		return false;
@@ -368,7 +384,11 @@ int
 output_end_listing(struct output *o, FILE *file, const char *name,
     bool keeps_edits)
 {
-	return fclose(file) != 0 || !remember(o, name, "") ||
+	/* It may replace the only copy of an answer. */
+	const bool	 is_synced = fflush(file) == 0 &&
+			    fsync(fileno(file)) == 0;
+
+	return fclose(file) != 0 || !is_synced || !remember(o, name, "") ||
 	    (keeps_edits && !keep_edited(o, name)) ||
 	    renameat(o->dir, LISTING_PART, o->dir, name) != 0 ?
 	    output_fail(o->batch) : 0;

@@ -240,8 +240,9 @@ put_orders(struct reader *r, const char *name)
 		(void)fputs("\"skip\":true,", b->rows);
 	else if (check_redo(r->check, &r->row, name))
 		(void)fprintf(b->rows, "\"redo\":%s,", buf_text(&r->actor));
-	else if (b->retries_unusable)
-		(void)fprintf(b->rows, "\"retry\":%s,", buf_text(&r->actor));
+	else if (b->is_retry)
+		(void)fprintf(b->rows, "\"%s\":%s,", b->prompt.text != NULL ?
+		    "retry" : "retry_failed", buf_text(&r->actor));
 }
 
 static bool

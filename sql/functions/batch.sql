@@ -71,12 +71,41 @@ BEGIN
 	    FROM payonce.generation_task t
 	    JOIN payonce.batch_task b ON b.task_id = t.id
 	   WHERE t.id = ANY (p_ids) AND t.finished_at IS NOT NULL
-	     AND t.purged_at IS NULL AND b.is_redo IS NOT TRUE
-	     AND NOT payonce.lacks_input(t.id));
+	     AND b.is_redo IS NOT TRUE AND NOT payonce.lacks_input(t.id));
 END $$;
 
--- Replaces a row's tasks, parents first, and returns the new ones.
-CREATE OR REPLACE FUNCTION payonce.batch_redo(p_ids bigint[], p_actor text)
+-- Whether a task has another input than its row has now.  Their keys are equal,
+-- so they differ in how the request is built, or the task was purged.
+CREATE OR REPLACE FUNCTION payonce.batch_is_outdated(t payonce.generation_task,
+    p_input jsonb) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN t.input <> p_input AND NOT payonce.lacks_input(t.id)
+	    AND payonce.unnamed(t.input::text) <> payonce.unnamed(p_input::text);
+END $$;
+
+-- Whether --retry buys a row again here.  retry_tasks() copies the other failed
+-- rows as they are.  p_is_text: the batch has a prompt.
+CREATE OR REPLACE FUNCTION payonce.batch_may_retry(p_ids bigint[], p_input jsonb,
+    p_is_text boolean) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.generation_task t
+	    LEFT JOIN payonce.batch_task b ON b.task_id = t.id
+	   WHERE t.id = ANY (p_ids) AND CASE
+		WHEN t.status IN ('FAILED', 'CANCELED')
+		THEN payonce.batch_is_outdated(t, p_input)
+		ELSE p_is_text AND b.fault IS NOT NULL END);
+END $$;
+
+-- Replaces a row's tasks, parents first, and returns the new ones.  They get the
+-- row's present input or steps.
+CREATE OR REPLACE FUNCTION payonce.batch_redo(p_ids bigint[], p_actor text,
+    p_input json, p_steps json)
 RETURNS bigint[] LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
@@ -86,6 +115,8 @@ BEGIN
 	FOR i IN 1 .. cardinality(p_ids) LOOP
 		SELECT * INTO t FROM payonce.generation_task g
 		 WHERE g.id = p_ids[i] FOR UPDATE;
+		t.input_json := coalesce(p_input, p_steps->t.step->'input', '{}');
+		t.input := t.input_json;
 		IF (payonce.retry_model(t)).refusal IS NOT NULL THEN
 			RAISE data_exception
 			    USING MESSAGE = (payonce.retry_model(t)).refusal;
@@ -98,7 +129,8 @@ BEGIN
 END $$;
 
 -- p_rows is an array of {line, name, identity} with "input" or "steps".  "redo"
--- names who orders the row again, and "retry" who does if its answer is unusable.
+-- names who orders the row again, "retry_failed" who does if it has failed, and
+-- "retry" who also does if its answer is unusable.
 -- With "skip", a row is kept only if it has started.  Returns the tasks that are
 -- new, or in a dry run would be.
 CREATE OR REPLACE FUNCTION payonce.batch_add(p_job bigint, p_rows json,
@@ -125,7 +157,7 @@ DECLARE
 BEGIN
 	FOR r IN SELECT * FROM json_to_recordset(p_rows) AS x(line int, name text,
 	    identity text, input json, steps json, redo text, retry text,
-	    skip boolean)
+	    retry_failed text, skip boolean)
 	LOOP
 		v_line := r.line;
 		input := r.input;
@@ -173,20 +205,20 @@ BEGIN
 			    FROM payonce.generation_task t WHERE t.id = ANY (v_ids)
 			     AND t.status NOT IN ('WAITING', 'PENDING'));
 		ELSIF (CASE WHEN r.redo IS NOT NULL THEN payonce.batch_may_redo(v_ids)
-		    WHEN r.retry IS NOT NULL THEN EXISTS (SELECT
-			FROM payonce.batch_task b WHERE b.task_id = ANY (v_ids)
-			 AND b.fault IS NOT NULL) END) THEN
-			RETURN QUERY SELECT t.kind, t.model, t.input
+		    WHEN coalesce(r.retry, r.retry_failed) IS NOT NULL
+		    THEN payonce.batch_may_retry(v_ids, input, r.retry IS NOT NULL) END) THEN
+			RETURN QUERY SELECT t.kind, t.model, coalesce(r.input,
+			    r.steps->t.step->'input', '{}')::jsonb
 			  FROM payonce.generation_task t WHERE t.id = ANY (v_ids);
 			IF NOT p_is_dry THEN
-				v_ids := payonce.batch_redo(v_ids,
-				    coalesce(r.redo, r.retry));
+				v_ids := payonce.batch_redo(v_ids, coalesce(r.redo,
+				    r.retry, r.retry_failed), r.input, r.steps);
 			END IF;
 		END IF;
 		CONTINUE WHEN p_is_dry;
 		FOREACH v_id IN ARRAY v_ids LOOP
 			v_new := v_new || (v_id, p_job, r.name, r.line,
-			    r.redo IS NOT NULL, NULL, NULL)::payonce.batch_task;
+			    r.redo IS NOT NULL, NULL, NULL, NULL)::payonce.batch_task;
 		END LOOP;
 	END LOOP;
 	IF v_refusals <> '{}' THEN

@@ -3,6 +3,7 @@ import base64
 import csv
 import io
 import json
+import re
 import subprocess
 import unittest
 import urllib.parse
@@ -280,6 +281,60 @@ class Orders(Case):
             rig.run("release", "chat")
             process.communicate()
         self.assertEqual([row[1] for row in rig.answers(self.out)], ["answer", "late", "early"])
+
+
+class Kept(Case):
+    def purge(self):
+        rig.sql(f"SELECT count(*) FROM payonce.purge_content('{{{','.join(self.column('task'))}}}')")
+
+    def replaced(self):
+        return [[json.loads(s)["answer"] for s in path.read_text().splitlines()]
+                for path in sorted(self.out.glob("replaced/*.jsonl"))]
+
+    def test_purged_rows_keep_their_cells(self):
+        self.ask([GOOD, GOOD.replace("2", "3")], *FIELDS)
+        self.purge()
+        for _ in range(2):
+            self.batch(sheet(["team", "Ticket Text"], ["new", GOOD.replace("2", "4")],
+                             ["b", GOOD.replace("2", "3")], ["a", GOOD]), "--prompt", "{{ticket text}}", *FIELDS)
+            self.assertEqual([[row[0], *row[2:]] for row in rig.answers(self.out)], [
+                ["team", "team_2", "urgency"], ["new", "tech", "4"], ["b", "tech", "3"], ["a", "tech", "2"]])
+            self.assertEqual([row["urgency"] for row in rig.typed(self.out)], [4, 3, 2])
+        self.assertEqual((len(rig.bought), self.column("status")), (3, ["succeeded"] * 3))
+        self.assertFalse((self.out / "replaced").exists())
+
+    def test_purged_embeddings_and_files(self):
+        self.ask(["say:abc"], kind="embed")
+        self.purge()
+        self.ask(["say:abc", "say:d"], kind="embed")
+        self.assertEqual([row["embedding"][0] for row in rig.typed(self.out)], [3, 1])
+        self.out = rig.dir / "purged-files"
+        self.batch(lines(chat("say:hi", name="a")))
+        self.purge()
+        self.batch(lines(chat("say:hi", name="a"), chat("say:ho", name="b")))
+        self.assertEqual((self.column("file"), (self.out / "a.txt").read_text()), (["a.txt", "b.txt"], "hi"))
+
+    def test_displaced_answers_move_and_return(self):
+        texts = ["say:a", "say:b"]
+        self.ask(texts)
+        self.purge()
+        self.assertIn("/replaced", self.batch(sheet(["t"], *zip(texts)), "--prompt", "{{t}}!", "--limit", 1))
+        self.assertEqual(self.replaced(), [["a", "b"]])
+        self.ask(texts)
+        self.assertEqual([row[2] for row in rig.answers(self.out)], ["answer", "a", "b"])
+        self.ask(texts[1:])
+        self.assertEqual((self.replaced(), len(rig.bought)), ([["a", "b"], ["a!"], ["a", "b"]], 3))
+        self.assertEqual(len(list(self.out.glob("replaced/*.csv"))), 3)
+
+    def test_purged_row_without_a_copy(self):
+        self.ask(["say:x#"])
+        self.purge()
+        (self.out / "answers.jsonl").unlink()
+        shown = self.ask(["say:x#", "say:y"], status=1)
+        self.assertEqual(self.column("status"), ["purged", "succeeded"])
+        self.assertIn("x1", (self.out / "replaced/1-answers.csv").read_text())
+        self.ask(["say:x#", "say:y"], *re.search("(--redo) (.*) buys", shown).groups())
+        self.assertEqual([row["answer"] for row in rig.typed(self.out)], ["x2", "y"])
 
 
 class Meaning(Case):
