@@ -26,6 +26,8 @@ libsupervisor_a_SOURCES = \
 	supervisor/pool/hold.h \
 	supervisor/pool/kind.c \
 	supervisor/pool/kind.h \
+	supervisor/pool/limit.c \
+	supervisor/pool/limit.h \
 	supervisor/pool/pace.c \
 	supervisor/pool/pace.h \
 	supervisor/pool/refusal.c \

@@ -37,6 +37,7 @@ super_init(struct super *super, struct conf *conf, const char *conf_path)
 	TAILQ_INIT(&super->orphans);
 	TAILQ_INIT(&super->progress);
 	TAILQ_INIT(&super->kinds);
+	TAILQ_INIT(&super->limits);
 	TAILQ_INIT(&super->pools);
 	TAILQ_INIT(&super->children);
 	TAILQ_INIT(&super->flush);

@@ -91,6 +91,10 @@ struct super {
 	struct task_list	 orphans;
 	struct task_list	 progress;
 	TAILQ_HEAD(, kind)	 kinds;
+	struct limit_list	 limits;
+	unsigned int		 nlimits;
+	struct mono		 paused_until;	/* the last of the limits */
+	uint64_t		 turns;		/* submissions so far */
 	TAILQ_HEAD(, pool)	 pools;
 	struct child_list	 children;
 	struct child_list	 flush;

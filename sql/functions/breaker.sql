@@ -3,7 +3,8 @@
 -- A host repeats a free request, the check.  If it has failed and then passes,
 -- the hold ends.  But the check may pass while paid requests fail, and some
 -- providers have none.  So after a cool-down one task, the probe, may also be
--- claimed in spite of the hold: a new gateway call, or the first queued task.
+-- claimed in spite of the hold: a new gateway call, or a queued task.  Probes
+-- rotate, so that one bad request cannot keep the hold.
 -- Other holds are never probed, and parked tasks are not touched.
 
 CREATE OR REPLACE FUNCTION payonce.is_probed(p_reason text) RETURNS boolean
@@ -109,16 +110,20 @@ BEGIN
 	    WHERE h.probe_task = p_task AND payonce.is_probed(h.reason));
 END $$;
 
--- Makes a pending task the probe of its kind; false if no probe is due.
+-- Makes a pending task the probe of its kind; false if no probe is due.  If only
+-- an old refusal was repeated, an untried task need not wait: a refusal is free.
 CREATE OR REPLACE FUNCTION payonce.start_probe(p_kind text, p_task bigint)
 RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
 	UPDATE payonce.kind_hold h
-	   SET probe_task = t.id, probe_token = t.lease_token
+	   SET probe_task = t.id, probe_token = t.lease_token,
+	       probe_is_repeat = t.attempt > 1
 	  FROM payonce.generation_task t
-	 WHERE h.kind = p_kind AND t.id = p_task AND payonce.probe_is_due(h);
+	 WHERE h.kind = p_kind AND t.id = p_task AND (payonce.probe_is_due(h)
+	    OR (h.reason = 'account' AND h.probe_is_repeat AND t.attempt = 1
+	    AND payonce.probe_due_at(h) IS NOT NULL));
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
@@ -177,11 +182,19 @@ BEGIN
 		   AND payonce.probe_is_due(u) FOR UPDATE SKIP LOCKED
 	LOOP
 		CONTINUE WHEN payonce.start_probe(h.kind, (
-		    SELECT t.id FROM payonce.generation_task t
-		     WHERE t.kind = h.kind AND t.files_host IN ('', p_host)
-		       AND t.status = 'PENDING' AND t.due
-		       AND NOT payonce.is_barred(t, p_floor)
-		     ORDER BY t.files_host, t.priority, t.turn, t.id LIMIT 1));
+		    SELECT q.id FROM (
+			SELECT t.id, t.files_host, t.priority, t.turn,
+			       -- when it was last tried; NULL: never
+			       CASE WHEN t.attempt > 1 OR t.reason <> 'not_started'
+				THEN t.updated_at END AS tried_at
+			  FROM payonce.generation_task t
+			 WHERE t.kind = h.kind AND t.files_host IN ('', p_host)
+			   AND t.status = 'PENDING' AND t.due
+			   AND NOT payonce.is_barred(t, p_floor)
+			 ORDER BY t.files_host, t.priority, t.turn, t.id
+			 LIMIT 1000) q
+		     ORDER BY q.tried_at NULLS FIRST, q.files_host, q.priority,
+			q.turn, q.id LIMIT 1));
 		IF NOT h.check_fails AND clock_timestamp()
 		    > payonce.probe_due_at(h) + interval '20 seconds'
 		    AND NOT EXISTS (SELECT FROM payonce.generation_task t

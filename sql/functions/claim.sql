@@ -360,11 +360,17 @@ BEGIN
 	-- Once per kind, and an array: a bare IN (... LIMIT n) can lock more.
 	v_ids := ARRAY(
 		WITH k AS MATERIALIZED (
-			SELECT u.kind, u.lim,
+			-- A pause's last second is spent in the supervisor.
+			SELECT u.kind, u.lim, u.model, ARRAY(
+				SELECT p.model FROM payonce.kind_pause p
+				  JOIN payonce.host h ON h.owner = p.owner
+				 WHERE p.kind = u.kind AND p.owner = v_host
+				   AND p.until_at > now() + interval '1 second'
+				   AND p.at >= h.started_at) AS paused,
 			    coalesce(u.priority, -32768) AS priority,
 			    coalesce(u.turn, 0) AS turn, coalesce(u.id, 0) AS id
-			  FROM unnest(p_kinds, p_limits, p_heads)
-				AS u(kind, lim, priority, turn, id)
+			  FROM unnest(p_kinds, p_models, p_limits, p_heads)
+				AS u(kind, model, lim, priority, turn, id)
 			 WHERE NOT EXISTS (SELECT FROM payonce.kind_hold h
 				WHERE h.kind = u.kind
 				  AND (h.until_at > now()) IS NOT FALSE))
@@ -378,6 +384,8 @@ BEGIN
 				   AND t.status = 'PENDING' AND t.due
 				   AND (t.priority, t.turn, t.id)
 					>= (k.priority, k.turn, k.id)
+				   AND (coalesce(t.model, k.model, '')
+					= ANY (k.paused)) IS NOT TRUE
 				   AND NOT payonce.is_barred(t, v_floor)
 				 ORDER BY t.priority, t.turn, t.id LIMIT k.lim
 				   FOR NO KEY UPDATE SKIP LOCKED) f

@@ -66,10 +66,11 @@ BEGIN
 	END IF;
 END $$;
 
--- p_ms: how long from now; 0: it is over.  A provider that asks for patience
--- every few seconds leaves an event every ten minutes, not one each time.
-CREATE OR REPLACE FUNCTION payonce.pause_kind(p_host text, p_kind text, p_reason text,
-    p_detail text, p_ms bigint) RETURNS void
+-- p_ms: how long from now; 0: all pauses of the kind are over.  A provider that
+-- asks for patience every few seconds leaves an event every ten minutes, not one
+-- each time.  p_model '': the whole kind.
+CREATE OR REPLACE FUNCTION payonce.pause_model(p_host text, p_kind text, p_reason text,
+    p_detail text, p_ms bigint, p_model text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
@@ -77,6 +78,10 @@ DECLARE
 	v_now	timestamptz := clock_timestamp();
 	v_until	timestamptz := v_now + p_ms * interval '1 millisecond';
 BEGIN
+	DELETE FROM payonce.kind_pause k
+	 WHERE k.kind = p_kind AND k.owner = p_host
+	   AND k.until_at < v_now - CASE WHEN p_ms > 0 THEN interval '10 minutes'
+		ELSE interval '0' END;
 	IF p_ms <= 0 THEN
 		DELETE FROM payonce.kind_pause k
 		 WHERE k.kind = p_kind AND k.owner = p_host;
@@ -88,9 +93,9 @@ BEGIN
 		RETURN;
 	END IF;
 	INSERT INTO payonce.kind_pause AS k (kind, owner, reason, detail,
-	    until_at, told_at, at)
-	VALUES (p_kind, p_host, p_reason, p_detail, v_until, v_now, v_now)
-	ON CONFLICT (kind, owner) DO UPDATE
+	    until_at, told_at, at, model)
+	VALUES (p_kind, p_host, p_reason, p_detail, v_until, v_now, v_now, p_model)
+	ON CONFLICT (kind, owner, model) DO UPDATE
 	   SET reason = EXCLUDED.reason, detail = EXCLUDED.detail,
 	       until_at = EXCLUDED.until_at, at = v_now,
 	       told_at = CASE WHEN k.reason = EXCLUDED.reason
@@ -100,6 +105,15 @@ BEGIN
 	SELECT p_kind, 'paused', p_reason, p_detail, p_host
 	  FROM payonce.kind_pause k
 	 WHERE k.kind = p_kind AND k.owner = p_host AND k.told_at = v_now;
+END $$;
+
+CREATE OR REPLACE FUNCTION payonce.pause_kind(p_host text, p_kind text, p_reason text,
+    p_detail text, p_ms bigint) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	PERFORM payonce.pause_model(p_host, p_kind, p_reason, p_detail, p_ms, '');
 END $$;
 
 -- host_left() for good, by a host that has applied all its receipts.  A copy of

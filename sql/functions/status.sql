@@ -194,15 +194,18 @@ SELECT s.files_host AS owner, s.kind, s.tasks, CASE
 	  AND h.kinds ? s.kind);
 
 -- The pauses that still last.  One of a former life of its supervisor ended
--- with that.
+-- with that.  Of a kind's paused models, the one with the longest wait is shown.
 CREATE OR REPLACE VIEW payonce.pause_status AS
-SELECT p.kind, p.owner, p.reason, p.detail, p.until_at,
-    ceil(extract(epoch FROM p.until_at - clock_timestamp()))::bigint AS left_s
+SELECT DISTINCT ON (p.kind, p.owner) p.kind, p.owner, p.reason, p.detail,
+    p.until_at,
+    ceil(extract(epoch FROM p.until_at - clock_timestamp()))::bigint AS left_s,
+    nullif(p.model, '') AS model
   FROM payonce.kind_pause p
   JOIN payonce.host h ON h.owner = p.owner AND h.started_at <= p.at
    AND h.left_at IS NULL
  WHERE p.until_at > clock_timestamp()
-   AND NOT EXISTS (SELECT 1 FROM payonce.kind_hold k WHERE k.kind = p.kind);
+   AND NOT EXISTS (SELECT 1 FROM payonce.kind_hold k WHERE k.kind = p.kind)
+ ORDER BY p.kind, p.owner, p.until_at DESC;
 
 CREATE OR REPLACE VIEW payonce.host_status AS
 SELECT h.owner, h.hostname, h.pid, h.version, h.kinds, h.started_at,

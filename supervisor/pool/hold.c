@@ -1,10 +1,10 @@
 /*
  * hold.c - when a kind slows down, and when it stops.
  *
- * A provider that asks for patience (a 429) gets it from the whole kind:
- * nothing of it is submitted for as long as the provider says, else for twice
- * the last pause.  That is this process's own matter, and ends by the clock or
- * with a reload; people see it in "payonce status".
+ * A rate limit or overload pauses one model under one key, or all kinds of the
+ * key if the limit is the account's.  Nothing is submitted for as long as the
+ * provider says, else for twice the last pause.  A pause belongs to this
+ * process, and ends by the clock or with a reload; "payonce status" shows it.
  *
  * An outage must not park a whole queue: after `breaker` submissions in a row
  * without a usable answer the kind is held, as it is for a bad key.  A hold is
@@ -17,6 +17,7 @@
 
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/text.h"
 #include "supervisor/pool/hold.h"
 #include "supervisor/supervisor.h"
 
@@ -24,6 +25,7 @@
 #define BACKOFF_EARLY_MS 3000
 #define BACKOFF_MAX_MS	60000
 #define TELL_MS		1000	/* a shorter pause is over before one looks */
+#define YIELD_MS	2000	/* tasks sit out a shorter one in their pool */
 
 static void	pause_tell(struct super *, struct kind *, const char *reason,
 		    const char *detail);
@@ -124,6 +126,7 @@ hold_kind_set(struct super *super, struct kind *k, const char *reason,
 {
 	struct db_call *c = NULL;
 
+	k->is_doubted = false;
 	if (k->is_holding)
 		return;
 	log_warnx("kind=%s held, reason: %s%s%s; it resumes when the provider "
@@ -175,7 +178,8 @@ hold_share_pause(struct super *super, const struct kind *from,
 	struct kind *k = NULL;
 
 	TAILQ_FOREACH(k, &super->kinds, link) {
-		if (k == from || k->pace != from->pace)
+		if (k == from || k->key == NULL ||
+		    !text_is_same(k->key, from->key))
 			continue;
 		pause_for(&k->brake, 0, from->brake.paused_until);
 		pause_tell(super, k, "throttled", detail);
@@ -189,12 +193,36 @@ on_released(struct super *super, enum db_outcome outcome, PGresult *res,
 	int i = 0;
 
 	(void)super;
-	(void)arg;
 	if (outcome != DB_OK)
 		return;		/* logged; payonce release does the same */
 	for (i = 0; i < PQntuples(res); i++)
-		log_info("kind=%s released by the reload",
-		    PQgetvalue(res, i, 0));
+		log_info("kind=%s released by %s", PQgetvalue(res, i, 0),
+		    arg != NULL ? "an accepted request" : "the reload");
+}
+
+void
+hold_kind_doubt(struct super *super, struct kind *k, const char *detail)
+{
+	hold_kind_set(super, k, "account", detail);
+	k->is_doubted = true;
+}
+
+void
+hold_kind_accepted(struct super *super, struct kind *k, int64_t task)
+{
+	struct db_call *c = NULL;
+
+	if (!k->is_doubted)
+		return;
+	k->is_doubted = false;
+	c = db_call_new("release a kind",
+	    "with h as materialized (select kind from payonce.kind_hold "
+	    "where reason = 'account' and kind = $1) select kind from h "
+	    "where payonce.release_kind(kind, 'task ' || $2::bigint)");
+	db_call_add_text(c, k->name);
+	db_call_add_i64(c, task);
+	/* Without memory, a probe ends the hold. */
+	(void)db_call_send(super->db, &c, on_released, k);
 }
 
 /*
@@ -225,19 +253,20 @@ on_told(struct super *super, enum db_outcome outcome, PGresult *res, void *arg)
 	(void)arg;
 }
 
-/* left_ms 0: it is over. */
+/* model "": the whole kind.  left_ms 0: all its pauses are over. */
 static void
-tell(struct super *super, const struct kind *k, const char *reason,
-    const char *detail, int64_t left_ms)
+tell(struct super *super, const struct kind *k, const char *model,
+    const char *reason, const char *detail, int64_t left_ms)
 {
 	struct db_call *c = db_call_new("pause a kind",
-	    "select payonce.pause_kind($1, $2, $3, $4, $5)");
+	    "select payonce.pause_model($1, $2, $3, $4, $5, $6)");
 
 	db_call_add_text(c, super->host);
 	db_call_add_text(c, k->name);
 	db_call_add_text(c, reason);
 	db_call_add_text(c, detail);
 	db_call_add_i64(c, left_ms);
+	db_call_add_text(c, model);
 	/* without memory its line is missing, no more */
 	(void)db_call_send(super->db, &c, on_told, NULL);
 }
@@ -256,23 +285,70 @@ pause_tell(struct super *super, struct kind *k, const char *reason,
 	    mono_diff_ms(k->brake.paused_until, k->told_until) < TELL_MS))
 		return;
 	k->told_until = k->brake.paused_until;
-	tell(super, k, reason, detail, left_ms);
+	tell(super, k, "", reason, detail, left_ms);
+}
+
+static void
+tell_model(struct super *super, struct kind *k, const struct limit *l)
+{
+	k->model_told_at = mono_now();
+	tell(super, k, l->model, "throttled", l->detail,
+	    MAX(1, mono_left_ms(l->brake.paused_until)));
+}
+
+void
+hold_model_pause(struct super *super, struct kind *k, struct limit *l,
+    int64_t asked_ms, int64_t *ret_delay_ms, const char *detail)
+{
+	const struct mono	 now = mono_now();
+	const bool		 was_paused = brake_is_paused(&l->brake, now);
+	const struct mono	 until = was_paused ? l->brake.paused_until :
+				    now;
+
+	(void)brake_note(&l->brake, BRAKE_THROTTLED, 0, asked_ms, now,
+	    ret_delay_ms);
+	if (mono_is_before(super->paused_until, l->brake.paused_until))
+		super->paused_until = l->brake.paused_until;
+	mem_free(l->detail);
+	l->detail = detail != NULL ? mem_strdup(detail) : NULL;
+	if (!was_paused && brake_is_paused(&l->brake, now))
+		log_warnx("kind=%s pauses %lld ms%s%s: %s", k->name,
+		    (long long)*ret_delay_ms, l->model[0] != '\0' ?
+		    " for model " : "", l->model,
+		    detail != NULL ? detail : "the provider asks for it");
+	if (mono_diff_ms(l->brake.paused_until, until) >= TELL_MS)
+		tell_model(super, k, l);
+}
+
+bool
+hold_model_yields(struct super *super, struct kind *k, const struct limit *l)
+{
+	if (!brake_is_paused(&l->brake, mono_now()) ||
+	    mono_left_ms(l->brake.paused_until) <= YIELD_MS)
+		return false;
+	/* Another kind may have met the limit, or a failover lost the row. */
+	if (!mono_is_set(k->model_told_at) ||
+	    mono_diff_ms(mono_now(), k->model_told_at) >= TELL_MS)
+		tell_model(super, k, l);
+	return true;
 }
 
 void
 hold_end_pauses(struct super *super)
 {
 	struct kind *k = NULL;
+	struct limit *l = NULL;
 
+	TAILQ_FOREACH(l, &super->limits, link) {
+		pace_reset(&l->pace);
+		brake_reset(&l->brake);
+	}
 	TAILQ_FOREACH(k, &super->kinds, link) {
-		pace_reset(&k->own_pace);
-		if (!brake_is_paused(&k->brake, mono_now()))
-			continue;
 		/* the breaker's count stays: it is no question of patience */
 		k->brake.backoff_ms = 0;
 		k->brake.paused_until = (struct mono){ .ns = 0 };
-		if (mono_is_set(k->told_until))
-			tell(super, k, "reload", NULL, 0);
-		k->told_until = (struct mono){ .ns = 0 };
+		if (mono_is_set(k->told_until) || mono_is_set(k->model_told_at))
+			tell(super, k, "", "reload", NULL, 0);
+		k->told_until = k->model_told_at = (struct mono){ .ns = 0 };
 	}
 }

@@ -14,6 +14,7 @@
 struct child;
 struct frame;
 struct kind;
+struct limit;
 struct super;
 
 /* What the last submissions of a kind have come to. */
@@ -56,7 +57,19 @@ void	 hold_kind_set(struct super *, struct kind *, const char *reason,
 /* Pauses the other kinds that use the key of this one. */
 void	 hold_share_pause(struct super *, const struct kind *,
 	    const char *detail);
+/* Holds the kind for its account, until any of its requests is accepted. */
+void	 hold_kind_doubt(struct super *, struct kind *, const char *detail);
+void	 hold_kind_accepted(struct super *, struct kind *, int64_t task);
 void	 hold_kind_release_account(struct super *);
+
+/* Pauses a model after a throttled request of that kind. */
+void	 hold_model_pause(struct super *, struct kind *, struct limit *,
+	    int64_t asked_ms, int64_t *ret_delay_ms, const char *detail);
+/*
+ * Whether the kind's tasks of a paused model should return to the queue, so
+ * that other models get their slots.  They are then not claimed for that time.
+ */
+bool	 hold_model_yields(struct super *, struct kind *, const struct limit *);
 
 void	 hold_end_pauses(struct super *);	/* a person said so */
 

@@ -38,34 +38,8 @@ kind_add(struct super *super, const char *name)
 		mem_free(k);
 		return PO_ENOMEM;
 	}
-	k->pace = &k->own_pace;
 	TAILQ_INSERT_TAIL(&super->kinds, k, link);
 	return 0;
-}
-
-static char *
-key_path(const struct super *super, const struct kind *k)
-{
-	return k->conf != NULL && k->conf->provider != NULL ?
-	    conf_secret_path(super->conf, k->conf->provider) : NULL;
-}
-
-/* A rate limit belongs to the key. */
-static void
-share_pace(struct super *super, struct kind *k)
-{
-	struct kind *other = TAILQ_FIRST(&super->kinds);
-	char *key = key_path(super, k), *others = NULL;
-
-	k->pace = &k->own_pace;
-	k->turn = 0;
-	for (; key != NULL && other != k; other = TAILQ_NEXT(other, link)) {
-		others = key_path(super, other);
-		if (others != NULL && strcmp(others, key) == 0)
-			k->pace = other->pace;
-		mem_free(others);
-	}
-	mem_free(key);
 }
 
 int
@@ -85,7 +59,9 @@ kind_update(struct super *super)
 	TAILQ_FOREACH(k, &super->kinds, link) {
 		k->conf = conf_find_kind(super->conf, k->name);
 		k->has_more = true;
-		share_pace(super, k);
+		mem_free(k->key);
+		k->key = k->conf != NULL && k->conf->provider != NULL ?
+		    conf_secret_path(super->conf, k->conf->provider) : NULL;
 		cp = k->conf != NULL && k->conf->provider != NULL ?
 		    conf_find_provider(super->conf, k->conf->provider) : NULL;
 		if (cp != NULL && provider_is_sync(cp->provider))
@@ -150,9 +126,12 @@ kind_done(struct super *super)
 	}
 	while ((k = TAILQ_FIRST(&super->kinds)) != NULL) {
 		TAILQ_REMOVE(&super->kinds, k, link);
+		refusal_done(&k->refusals);
+		mem_free(k->key);
 		mem_free(k->name);
 		mem_free(k);
 	}
+	limit_done(super);
 }
 
 static bool

@@ -14,7 +14,7 @@
 #include "supervisor/pool/child.h"
 #include "supervisor/pool/forkserver.h"
 #include "supervisor/pool/hold.h"
-#include "supervisor/pool/pace.h"
+#include "supervisor/pool/limit.h"
 #include "supervisor/pool/refusal.h"
 #include "supervisor/pool/restart.h"
 #include "supervisor/task/task.h"
@@ -25,9 +25,8 @@ struct kind {
 	char			*name;
 	const struct conf_kind	*conf;		/* NULL: no longer configured */
 	struct brake		 brake;
-	struct pace		 own_pace;
-	struct pace		*pace;	/* of the first kind with its key */
-	uint64_t		 turn;		/* its last one there */
+	char			*key;		/* its path, or NULL */
+	uint64_t		 turn;		/* of its last submission */
 	struct refusal_history	 refusals;
 	unsigned int		 inflight;	/* tasks that we hold */
 	unsigned int		 asked;		/* by the claim in flight */
@@ -37,6 +36,7 @@ struct kind {
 	bool			 is_sync;
 	bool			 has_polled;	/* a submission got an id */
 	bool			 is_holding;	/* hold_kind is under way */
+	bool			 is_doubted;	/* see hold_kind_doubt() */
 	bool			 is_checking;	/* see check.c */
 	/* tick.c: its new tasks, heard of or claimed, since the last second */
 	unsigned int		 news;
@@ -44,6 +44,7 @@ struct kind {
 	/* tick.c: where the next claim starts, as tick() said; "": in front */
 	char			 head[64];
 	struct mono		 told_until;	/* hold.c: what people see */
+	struct mono		 model_told_at;	/* hold.c */
 };
 
 /* The processes of one kind, provider and role; kind.c owns it. */

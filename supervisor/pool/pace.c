@@ -1,5 +1,5 @@
 /*
- * pace.c - spaces the submissions under one key, by its rate limit.
+ * pace.c - spaces the submissions of one model under one key.
  *
  * Once the provider's headers show less than half of the limit, what is left is
  * spread over the time until its reset.  That uses all of a fixed window, and

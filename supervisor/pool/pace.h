@@ -1,5 +1,5 @@
 /*
- * pace.h - spaces the submissions under one key, by its rate limit.
+ * pace.h - spaces the submissions of one model under one key.
  */
 #ifndef PAYONCE_SUPERVISOR_PACE_H
 #define PAYONCE_SUPERVISOR_PACE_H
@@ -10,7 +10,7 @@
 #include "common/mono.h"
 #include "provider/quota.h"
 
-/* Per key and host. */
+/* Per key, model and host. */
 struct pace {
 	uint64_t	 turns;		/* submissions so far */
 	struct mono	 last_at;	/* of the last one */

@@ -1,46 +1,147 @@
 /*
  * refusal.c - whether a refusal concerns one task or its whole kind.
  *
- * Providers use 403 for a locked account and for one forbidden model, and 429
- * for a rate limit and for a request that can never fit into it.  One bad task
- * must not stop the kind, and one bad key must not fail the queue.  The message
- * decides where it is clear; otherwise the fate of other tasks does.  Only an
- * unbilled request is ever sent again, so a wrong guess costs no money.
+ * Providers use 403 for a locked account and for one expired file, 429 for a
+ * rate limit and for a request that can never fit into it, and 500 for an
+ * outage and for a prompt that is too long.  One bad task must not stop the
+ * kind, and one bad key must not fail the queue.  The message decides where it
+ * is clear; otherwise the fate of other tasks does.  Only an unbilled request
+ * is ever sent again, so a wrong guess costs no money.
  */
 #include "supervisor/pool/refusal.h"
 
 #include <string.h>
 
-#define FAILS_IN_A_ROW	3	/* then the account is suspected */
-#define THROTTLES_ALONE	7
-#define DOUBLINGS_MAX	9	/* of a backoff of one second */
-#define MODEL_NAME_MIN	4	/* a shorter one is in any sentence */
+#include "common/mem.h"
 
-static const char *const about_money[] = { "balance", "credit", "billing",
-    "payment", "overdue", "is locked", "suspended", "deactivated", NULL };
+enum {
+	SUSPECT_STREAK = 3,	/* tasks in a row: the provider is suspected */
+	CERTAIN_STREAK = 32,
+	REPEATS = 7,		/* with their backoffs, over two minutes */
+	LONE_REPEATS = 11,	/* 25 minutes */
+	DOUBLINGS_MAX = 9,	/* of a backoff of one second */
+	MODEL_NAME_MIN = 4,	/* a shorter one is in any sentence */
+	TASKS_MAX = 65536,
+	FORGET_MS = 2 * 3600 * 1000
+};
+
+struct refused_task {
+	RB_ENTRY(refused_task)		 by_id;
+	TAILQ_ENTRY(refused_task)	 by_age;
+	int64_t				 task;
+	struct mono			 at;
+	unsigned int			 count;
+	unsigned int			 repeats;	/* held against it */
+	uint64_t			 accepted;	/* when they began */
+	uint64_t			 refused;
+};
+
+static const char *const about_account[] = { "balance", "credits",
+    "credit limit", "in credit", "billing", "payment", "overdue", "is locked",
+    "suspended", "deactivated", "usage limit", "budget limit", "quota",
+    "your account", "location is not supported", NULL };
 static const char *const about_access[] = { "model", "must be verified",
     "insufficient permissions", NULL };
-static const char *const about_key[] = { "key", "token", "authenticat",
+static const char *const about_key[] = { "api key", "api_key", "api-key",
+    "apikey", "invalid key", "wrong key", "key limit", "invalid token",
+    "expired token", "access token", "security token", "bearer",
+    "authenticat", "credential", NULL };
+static const char *const about_any_key[] = { "key", "token", "authenticat",
     "credential", NULL };
 static const char *const about_size[] = { "request too large", NULL };
 static const char *const about_no_quota[] = { "limit: 0,", "limit 0,", NULL };
+static const char *const about_overload[] = { "overload", "unavailable",
+    "capacity", "high demand", "slow_down", "slow down", "busy", NULL };
+static const char *const about_shared_limit[] = { "account", "concurren",
+    "all models", "creating predictions", NULL };
+
+static int
+compare(const struct refused_task *a, const struct refused_task *b)
+{
+	return (a->task > b->task) - (a->task < b->task);
+}
+
+RB_PROTOTYPE(refused_tree, refused_task, by_id, compare)
+RB_GENERATE(refused_tree, refused_task, by_id, compare)
+
+static void
+forget(struct refusal_history *h, struct refused_task *t)
+{
+	RB_REMOVE(refused_tree, &h->by_id, t);
+	TAILQ_REMOVE(&h->by_age, t, by_age);
+	h->ntasks--;
+	mem_free(t);
+}
+
+/* The entry of the refused task; NULL without memory. */
+static struct refused_task *
+remember(struct refusal_history *h, const struct refusal *r)
+{
+	struct refused_task	 key = { .task = r->task }, *t;
+
+	while ((t = TAILQ_FIRST(&h->by_age)) != NULL && (h->ntasks >
+	    TASKS_MAX || mono_diff_ms(r->at, t->at) > FORGET_MS))
+		forget(h, t);
+	if (h->ntasks == 0)
+		TAILQ_INIT(&h->by_age);
+	if ((t = RB_FIND(refused_tree, &h->by_id, &key)) != NULL)
+		TAILQ_REMOVE(&h->by_age, t, by_age);
+	else if ((t = mem_alloc(sizeof(*t))) != NULL) {
+		*t = (struct refused_task){ .task = r->task,
+		    .accepted = h->accepted, .refused = ++h->refused };
+		RB_INSERT(refused_tree, &h->by_id, t);
+		h->ntasks++;
+		h->streak++;
+	} else
+		return NULL;
+	TAILQ_INSERT_TAIL(&h->by_age, t, by_age);
+	t->at = r->at;
+	return t;
+}
+
+void
+refusal_done(struct refusal_history *h)
+{
+	while (h->ntasks > 0)
+		forget(h, TAILQ_FIRST(&h->by_age));
+}
 
 static bool
-mentions(const struct refusal *r, const char *const *words)
+has_word(const char *text, const char *const *words)
 {
-	for (; r->message != NULL && *words != NULL; words++)
-		if (strcasestr(r->message, *words) != NULL)
+	for (; text != NULL && *words != NULL; words++)
+		if (strcasestr(text, *words) != NULL)
 			return true;
 	return false;
 }
 
 static bool
-is_about_access(const struct refusal *r)
+mentions(const struct refusal *r, const char *const *words)
+{
+	return has_word(r->message, words);
+}
+
+static bool
+has_status(const struct refusal *r, const char *status)
+{
+	return strncmp(r->reason, "http_", 5) == 0 &&
+	    strncmp(r->reason + 5, status, strlen(status)) == 0;
+}
+
+static bool
+names_model(const struct refusal *r)
 {
 	const char *const name[] = { r->model, NULL };
 
-	return mentions(r, about_access) || (r->model != NULL &&
-	    strlen(r->model) >= MODEL_NAME_MIN && mentions(r, name));
+	return r->model != NULL && strlen(r->model) >= MODEL_NAME_MIN &&
+	    mentions(r, name);
+}
+
+bool
+refusal_is_account_limit(const struct refusal *r)
+{
+	return has_status(r, "402") || (has_status(r, "429") &&
+	    !names_model(r) && mentions(r, about_shared_limit));
 }
 
 /* Only a few tasks fail without evidence that the account works. */
@@ -49,33 +150,80 @@ fail_or_defer(struct refusal_history *h, const struct refused_task *t)
 {
 	if (t->accepted != h->accepted)
 		return REFUSAL_FAIL_TASK;
-	if (h->failed >= FAILS_IN_A_ROW)
+	if (h->failed >= SUSPECT_STREAK)
 		return REFUSAL_DEFER_TASK;
 	h->failed++;
 	return REFUSAL_FAIL_TASK;
 }
 
+/*
+ * The account is named as the cause.  If other tasks are accepted between each
+ * two refusals of this one, the message is misleading.
+ */
 static enum refusal_action
-decide_account(struct refusal_history *h, const struct refused_task *t,
-    const struct refusal *r)
+decide_named(const struct refusal_history *h, struct refused_task *t)
 {
-	const bool is_403 = strcmp(r->reason, "http_403") == 0;
-
-	if (mentions(r, about_money) || (!is_403 &&
-	    (strcmp(r->reason, "http_401") != 0 || mentions(r, about_key))))
+	if (t->accepted == h->accepted) {
+		t->repeats = 0;
 		return REFUSAL_STOP_KIND;
-	if (is_about_access(r))
-		return is_403 && !r->is_default_model ? REFUSAL_FAIL_TASK :
-		    fail_or_defer(h, t);
-	if (!is_403 || mentions(r, about_key) ||
-	    (r->is_default_model && !h->serves_other_models))
-		return REFUSAL_STOP_KIND;
-	return fail_or_defer(h, t);
+	}
+	t->accepted = h->accepted;
+	return ++t->repeats >= REPEATS ? REFUSAL_FAIL_TASK : REFUSAL_DEFER_TASK;
 }
 
 /*
- * Each task pauses the kind once.  It fails if it stays throttled for minutes
- * in which other tasks were accepted and no new one was throttled.
+ * Neither the account nor the request is named.  The next tasks show which it
+ * is, and while several in a row are refused, nothing counts against this one.
+ */
+static enum refusal_action
+decide_unclear(struct refusal_history *h, struct refused_task *t)
+{
+	if (h->streak >= SUSPECT_STREAK)
+		return t->count > 1 || h->streak >= CERTAIN_STREAK ?
+		    REFUSAL_DOUBT_KIND : REFUSAL_DEFER_TASK;
+	t->repeats += t->count > 1;
+	return t->repeats >= REPEATS ? fail_or_defer(h, t) : REFUSAL_DEFER_TASK;
+}
+
+static enum refusal_action
+decide_account(struct refusal_history *h, struct refused_task *t,
+    const struct refusal *r)
+{
+	const bool	 is_403 = has_status(r, "403");
+	const bool	 is_401 = has_status(r, "401");
+
+	if (!is_403 && !is_401 && !has_status(r, "400"))
+		return REFUSAL_STOP_KIND;
+	if (mentions(r, about_account) ||
+	    (is_401 && mentions(r, about_any_key)))
+		return decide_named(h, t);
+	if ((is_401 || is_403) && (mentions(r, about_access) || names_model(r)))
+		return is_403 && !r->is_default_model ? REFUSAL_FAIL_TASK :
+		    fail_or_defer(h, t);
+	if (is_401 || mentions(r, about_key))
+		return decide_named(h, t);
+	if (is_403 && (!r->is_default_model || h->serves_other_models))
+		return fail_or_defer(h, t);
+	return decide_unclear(h, t);
+}
+
+/*
+ * A server error that is not overload.  Without other traffic, a bad request
+ * cannot be told from an outage, so it gets much longer.
+ */
+static enum refusal_action
+decide_error(const struct refusal_history *h, struct refused_task *t)
+{
+	if (h->streak >= SUSPECT_STREAK)
+		return t->count == 1 ? REFUSAL_STOP_KIND : REFUSAL_DEFER_TASK;
+	t->repeats += t->count > 1;
+	return t->repeats >= (t->accepted != h->accepted ? REPEATS :
+	    LONE_REPEATS) ? REFUSAL_FAIL_TASK : REFUSAL_DEFER_TASK;
+}
+
+/*
+ * Each task pauses its model once.  After a 429 it fails if it stays throttled
+ * for minutes in which other tasks were accepted and no new one was throttled.
  */
 static enum refusal_action
 decide_throttled(struct refusal_history *h, struct refused_task *t,
@@ -85,25 +233,27 @@ decide_throttled(struct refusal_history *h, struct refused_task *t,
 		return REFUSAL_FAIL_TASK;
 	if (mentions(r, about_no_quota))
 		return fail_or_defer(h, t);
-	if (t->count == 1) {
-		h->pauses++;
+	if (has_status(r, "50") && !mentions(r, about_overload) &&
+	    !has_word(r->body, about_overload))
+		return decide_error(h, t);
+	if (t->count == 1)
 		return REFUSAL_STOP_KIND;
-	}
-	if (t->pauses != h->pauses) {
-		t->pauses = h->pauses;
+	if (!has_status(r, "429") || mentions(r, about_overload))
+		return REFUSAL_DEFER_TASK;
+	if (t->refused != h->refused) {
+		t->refused = h->refused;
 		t->accepted = h->accepted;
-		t->alone = 0;
+		t->repeats = 0;
 	}
-	t->alone++;
-	return t->alone >= THROTTLES_ALONE && t->accepted != h->accepted &&
-	    strcmp(r->reason, "http_429") == 0 ? REFUSAL_FAIL_TASK :
-	    REFUSAL_DEFER_TASK;
+	return ++t->repeats >= REPEATS && t->accepted != h->accepted ?
+	    REFUSAL_FAIL_TASK : REFUSAL_DEFER_TASK;
 }
 
 void
 refusal_note_accepted(struct refusal_history *h, bool is_default_model)
 {
 	h->accepted++;
+	h->streak = 0;
 	h->failed = 0;
 	if (!is_default_model)
 		h->serves_other_models = true;
@@ -113,13 +263,12 @@ enum refusal_action
 refusal_decide(struct refusal_history *h, const struct refusal *r,
     int64_t *ret_backoff_ms)
 {
-	struct refused_task *t = &h->tasks[(uint64_t)r->task % REFUSAL_SLOTS];
+	struct refused_task	*t = remember(h, r);
 
-	if (t->task != r->task)
-		*t = (struct refused_task){ .task = r->task,
-		    .accepted = h->accepted };
-	*ret_backoff_ms = INT64_C(1000) << (t->count < DOUBLINGS_MAX ?
-	    t->count : DOUBLINGS_MAX);
+	*ret_backoff_ms = 1000;
+	if (t == NULL)
+		return REFUSAL_STOP_KIND;
+	*ret_backoff_ms <<= t->count < DOUBLINGS_MAX ? t->count : DOUBLINGS_MAX;
 	t->count++;
 	return r->is_throttled ? decide_throttled(h, t, r) :
 	    decide_account(h, t, r);

@@ -151,10 +151,18 @@ has_default_model(const struct task *t)
 }
 
 static void
-note_accepted(const struct task *t)
+note_accepted(struct super *super, const struct task *t)
 {
+	struct limit *l = limit_get(super, t->kind, t->model);
+	int64_t ms = 0;
+
 	refusal_note_accepted(&t->kind->refusals, has_default_model(t));
-	pace_note_accepted(t->kind->pace);
+	hold_kind_accepted(super, t->kind, t->id);
+	if (l == NULL)
+		return;
+	refusal_note_accepted(&l->refusals, true);
+	pace_note_accepted(&l->pace);
+	(void)brake_note(&l->brake, BRAKE_ANSWERED, 0, -1, mono_now(), &ms);
 }
 
 static int
@@ -189,13 +197,16 @@ on_beat(struct child *c, const struct frame *f)
 static int
 on_quota(struct child *c, const struct frame *f)
 {
+	const struct task *t = TAILQ_FIRST(&c->tasks);
+	struct limit *l = NULL;
 	struct msg_quota m;
 	int err = msg_unpack_quota(f->body, f->len, &m);
 
 	if (err == 0 && (m.left | m.limit | m.reset_ms) > INT32_MAX)
 		err = PO_EINVAL;
-	if (err == 0)
-		pace_note_quota(c->pool->kind->pace, &(struct quota){
+	if (err == 0 && t != NULL &&
+	    (l = limit_get(c->super, t->kind, t->model)) != NULL)
+		pace_note_quota(&l->pace, &(struct quota){
 		    (int64_t)m.left, (int64_t)m.limit, (int64_t)m.reset_ms },
 		    c->turn, c->since, mono_now());
 	return err;
@@ -263,7 +274,7 @@ on_submitted(struct child *c, const struct frame *f)
 		t->kind->is_sync = false;
 		t->kind->has_polled = true;
 	}
-	note_accepted(t);
+	note_accepted(c->super, t);
 	hold_kind_note(c->super, t->kind, BRAKE_ANSWERED, -1, &r->delay_ms,
 	    NULL);
 	task_event(c->super, t, TE_W_SUBMITTED);
@@ -425,12 +436,38 @@ refusal_of(const struct task *t, uint64_t verdict)
 {
 	return (struct refusal){
 		.task = t->id,
+		.at = mono_now(),
 		.is_throttled = verdict == VERDICT_THROTTLED,
 		.reason = t->report.reason,
 		.message = t->report.detail,
+		.body = t->report.result,
 		.model = t->model,
 		.is_default_model = has_default_model(t),
 	};
+}
+
+/* Throttled refusals are judged by the fate of the same model's tasks. */
+static enum refusal_action
+judge_refusal(struct kind *k, struct limit *l, const struct refusal *r,
+    int64_t *ret_backoff_ms)
+{
+	return refusal_decide(r->is_throttled && l != NULL ? &l->refusals :
+	    &k->refusals, r, ret_backoff_ms);
+}
+
+static void
+throttle(struct super *super, struct kind *k, struct limit *l,
+    const struct refusal *r, int64_t asked_ms, int64_t *ret_delay_ms)
+{
+	const bool is_shared = refusal_is_account_limit(r);
+
+	hold_kind_note(super, k, is_shared || l == NULL ? BRAKE_THROTTLED :
+	    BRAKE_ANSWERED, asked_ms, ret_delay_ms, r->message);
+	if (is_shared)
+		hold_share_pause(super, k, r->message);
+	else if (l != NULL)
+		hold_model_pause(super, k, l, asked_ms, ret_delay_ms,
+		    r->message);
 }
 
 /*
@@ -443,15 +480,15 @@ note_billable_refusal(struct super *super, const struct task *t,
 {
 	const struct refusal refusal = refusal_of(t, m->refusal);
 	struct kind *k = t->kind;
+	struct limit *l = limit_get(super, k, t->model);
 	int64_t ms = 0;
 
-	if (refusal_decide(&k->refusals, &refusal, &ms) == REFUSAL_FAIL_TASK)
+	if (judge_refusal(k, l, &refusal, &ms) == REFUSAL_FAIL_TASK)
 		return;
 	if (refusal.is_throttled)
-		hold_kind_note(super, k, BRAKE_THROTTLED, m->retry_after_ms,
-		    &ms, refusal.message);
+		throttle(super, k, l, &refusal, m->retry_after_ms, &ms);
 	if (!refusal.is_throttled ||
-	    pace_note_throttled(k->pace, mono_now(), ms))
+	    (l != NULL && pace_note_throttled(&l->pace, mono_now(), ms)))
 		hold_kind_set(super, k, "account", refusal.message);
 }
 
@@ -476,24 +513,27 @@ take_refusal(struct super *super, struct task *t, const struct msg_ended *m)
 	const struct ending *end = &endings[m->verdict];
 	struct report *r = &t->report;
 	const struct refusal refusal = refusal_of(t, m->verdict);
+	struct limit *l = limit_get(super, t->kind, t->model);
 	int64_t backoff_ms = 0;
 	/* A resend can neither fail nor wait in the queue. */
 	const enum refusal_action action = t->mode != ASSIGN_SUBMIT ?
-	    REFUSAL_STOP_KIND :
-	    refusal_decide(&t->kind->refusals, &refusal, &backoff_ms);
+	    REFUSAL_STOP_KIND : judge_refusal(t->kind, l, &refusal,
+	    &backoff_ms);
 
-	if (action == REFUSAL_FAIL_TASK)
-		return &endings[VERDICT_REJECTED];
-	if (action == REFUSAL_DEFER_TASK) {
-		r->delay_ms = m->retry_after_ms > backoff_ms ?
-		    m->retry_after_ms : backoff_ms;
+	if (action == REFUSAL_STOP_KIND && refusal.is_throttled) {
+		throttle(super, t->kind, l, &refusal, m->retry_after_ms,
+		    &r->delay_ms);
 		return end;
 	}
-	hold_kind_note(super, t->kind, end->note, m->retry_after_ms,
-	    &r->delay_ms, r->detail);
-	if (refusal.is_throttled && strcmp(r->reason, "http_429") == 0)
-		hold_share_pause(super, t->kind, r->detail);
-	if (!refusal.is_throttled)
+	hold_kind_note(super, t->kind, BRAKE_ANSWERED, -1, &r->delay_ms, NULL);
+	if (action == REFUSAL_FAIL_TASK)
+		return &endings[VERDICT_REJECTED];
+	if (action == REFUSAL_DEFER_TASK)
+		r->delay_ms = m->retry_after_ms > backoff_ms ?
+		    m->retry_after_ms : backoff_ms;
+	else if (action == REFUSAL_DOUBT_KIND)
+		hold_kind_doubt(super, t->kind, r->detail);
+	else
 		hold_kind_set(super, t->kind, "account", r->detail);
 	return end;
 }
@@ -554,7 +594,7 @@ on_ended(struct child *c, const struct frame *f)
 		    m.is_provider), m.retry_after_ms, &r->delay_ms, r->detail);
 	r->class = evidence_of(c, t, end);
 	if (m.verdict == VERDICT_DONE && c->pool->role == ROLE_SUBMIT) {
-		note_accepted(t);
+		note_accepted(c->super, t);
 		t->kind->is_sync = true;
 	}
 	/* A local program that asks for another run may not do so for ever. */

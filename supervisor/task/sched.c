@@ -7,6 +7,7 @@
 #include <limits.h>
 
 #include "common/log.h"
+#include "common/text.h"
 #include "supervisor/supervisor.h"
 
 #define POLL_OUT_MAX	((size_t)4 << 20)	/* bytes on the way to it */
@@ -52,17 +53,25 @@ submit_allowance(const struct pool *p)
 	return allowed > used ? allowed - used : 0;
 }
 
-/* Whether a kind with the same key can send, and has waited longer. */
 static bool
-is_others_turn(struct super *super, const struct kind *k)
+is_paced(const struct limit *l)
+{
+	return l->pace.quota_us != 0 || l->pace.interval_us != 0;
+}
+
+/* Whether another kind can send under this limit, and has waited longer. */
+static bool
+is_others_turn(struct super *super, const struct kind *k, const struct limit *l)
 {
 	const struct pool *p = NULL;
+	const struct task *t = NULL;
 
-	if (k->pace->quota_us == 0 && k->pace->interval_us == 0)
+	if (!is_paced(l))
 		return false;
 	TAILQ_FOREACH(p, &super->pools, link)
-		if (p->role == ROLE_SUBMIT && p->kind->pace == k->pace &&
-		    p->kind->turn < k->turn && p->nwaiting > 0 &&
+		if (p->role == ROLE_SUBMIT && p->kind->turn < k->turn &&
+		    (t = TAILQ_FIRST(&p->waiting)) != NULL &&
+		    limit_get(super, p->kind, t->model) == l &&
 		    !is_paused(p) && submit_allowance(p) > 0 &&
 		    count_state(p, CS_IDLE) > 0)
 			return true;
@@ -70,24 +79,45 @@ is_others_turn(struct super *super, const struct kind *k)
 }
 
 static bool
-take_turn(struct super *super, struct child *c)
+take_turn(struct super *super, struct child *c, const struct task *t)
 {
 	struct kind *k = c->pool->kind;
+	struct limit *l = NULL;
 	int64_t wait_ms = 0;
 
-	if (c->pool->role != ROLE_SUBMIT)
+	if (c->pool->role != ROLE_SUBMIT ||
+	    (l = limit_get(super, k, t->model)) == NULL)
 		return true;
-	if (is_others_turn(super, k))
+	if (brake_is_paused(&l->brake, mono_now()))
+		wait_ms = mono_left_ms(l->brake.paused_until) + 1;
+	else if (is_others_turn(super, k, l))
 		return false;
-	if ((wait_ms = pace_take(k->pace, mono_now())) > 0) {
+	if (wait_ms > 0 || (wait_ms = pace_take(&l->pace, mono_now())) > 0) {
 		wake_within(super, wait_ms);
 		return false;
 	}
-	c->turn = k->turn = k->pace->turns;
+	c->turn = l->pace.turns;
+	k->turn = ++super->turns;
 	/* A kind that has let this one go first may be next. */
-	if (k->pace->quota_us != 0 || k->pace->interval_us != 0)
+	if (is_paced(l))
 		wake_now(super);
 	return true;
+}
+
+/* The first waiting task whose model may be sent now. */
+static struct task *
+next_task(struct super *super, struct child *c)
+{
+	struct task *t = NULL, *tried = NULL;
+
+	TAILQ_FOREACH(t, &c->pool->waiting, wait_link) {
+		if (tried != NULL && text_is_same(t->model, tried->model))
+			continue;
+		if (take_turn(super, c, t))
+			break;
+		tried = t;
+	}
+	return t;
 }
 
 static void
@@ -102,8 +132,7 @@ assign_one_each(struct super *super, struct pool *p)
 			return;
 		if (c->state != CS_IDLE)
 			continue;
-		t = TAILQ_FIRST(&p->waiting);
-		if (t == NULL || !take_turn(super, c))
+		if ((t = next_task(super, c)) == NULL)
 			return;
 		give(super, c, t);
 		left--;
@@ -221,11 +250,28 @@ give_back_waiting(struct super *super, struct pool *p)
 }
 
 static void
+give_back_paused(struct super *super, struct pool *p)
+{
+	const struct limit *l = NULL;
+	struct task *t = NULL, *next = NULL;
+
+	TAILQ_FOREACH_SAFE(t, &p->waiting, wait_link, next) {
+		if (t->state == TS_SUBMIT_WAIT &&
+		    (l = limit_get(super, p->kind, t->model)) != NULL &&
+		    hold_model_yields(super, p->kind, l))
+			task_event(super, t, TE_GIVE_BACK);
+	}
+}
+
+static void
 sched_pool(struct super *super, struct pool *p)
 {
 	if ((p->kind->is_holding && p->role == ROLE_SUBMIT) ||
 	    (p->role == ROLE_STORE && pool_limit(p) == 0))
 		give_back_waiting(super, p);
+	if (p->role == ROLE_SUBMIT && mono_is_before(mono_now(),
+	    super->paused_until))
+		give_back_paused(super, p);
 	if (p->nwaiting == 0 || is_paused(p))
 		return;
 	if (pool_is_shared(p))
@@ -243,6 +289,7 @@ sched_run(struct super *super)
 {
 	struct pool *p = NULL;
 
+	limit_expire(super);
 	TAILQ_FOREACH(p, &super->pools, link) {
 		forkserver_check(p);
 		if (super->state == SUPER_READY ||
