@@ -39,6 +39,17 @@ def setUpModule():
 
 
 class Prices(unittest.TestCase):
+    def test_recent_models(self):
+        for model, price in ("gpt-6.1-terra", 5), ("gpt-6.2-sol", 10), ("gpt-6.3-astra", 40):
+            self.assertEqual(cost("openai_chat", model, chat(0, M)), price)
+        message = {"stop_reason": "end_turn", "usage": {"input_tokens": 0, "output_tokens": M}}
+        for model, price in ("claude-sonnet-5-6", 10), ("claude-opus-5-6", 20):
+            self.assertEqual(cost("anthropic", model, message), price)
+        text = {"candidates": [{"finishReason": "STOP"}],
+                "usageMetadata": {"promptTokenCount": 0, "candidatesTokenCount": M}}
+        for model, price in ("gemini-4-carbon", 20), ("gemini-4-hydrogen", 7.5):
+            self.assertEqual(cost("gemini", model, text), price)
+
     def test_names(self):
         for model in "gpt-6.1-sol", "gpt-6.1-sol-2026-09-30", "GPT-6.1-sol-20260930":
             self.assertEqual(cost("openai_chat", model, chat(0, M)), 10)
