@@ -55,6 +55,7 @@ struct example {
 	bool	has_model;	/* not a placeholder such as VOICE-ID */
 	char	more[128];	/* the kind's other keys */
 	char	input[1024];
+	char	retired[128];	/* why the API is not offered, or "" */
 	int	concurrency;
 };
 

@@ -32,11 +32,13 @@ take(const char *line, const char *before, const char *behind, char *ret,
  * to copy; so do we, with all that stands behind the model:
  *	#	kind image { provider = fal  model = "fal-ai/flux/dev" }
  *	#	input: {"prompt": "a red fox"}
+ * A line "# retired: REASON" before them keeps `setup` from offering the API.
  */
 static bool
 read_header(const char *path, const char *provider, struct example *e)
 {
 	static const char	 input[] = "#\tinput: ";
+	static const char	 retired[] = "# retired: ";
 	char			*text = NULL, *next, *line, of[64];
 	bool			 is_ours = false;
 
@@ -44,7 +46,10 @@ read_header(const char *path, const char *provider, struct example *e)
 	next = text;
 	while ((line = strsep(&next, "\n")) != NULL && line[0] == '#' &&
 	    e->input[0] == '\0')
-		if (!is_ours)
+		if (strncmp(line, retired, sizeof(retired) - 1) == 0)
+			(void)strlcpy(e->retired, line + sizeof(retired) - 1,
+			    sizeof(e->retired));
+		else if (!is_ours)
 			is_ours = take(line, "#\tkind ", " { ", e->kind,
 			    sizeof(e->kind)) && take(line, "provider = ", " ",
 			    of, sizeof(of)) && strcmp(of, provider) == 0 &&
@@ -71,8 +76,9 @@ read_example(const struct conf *conf, const char *provider, struct example *e)
 		memset(e, 0, sizeof(*e));
 		if (items[i] != NULL && items[i]->file != NULL &&
 		    read_header(items[i]->file, provider, e)) {
-			e->has_model = strpbrk(e->model,
-			    "abcdefghijklmnopqrstuvwxyz") != NULL;
+			/* An earlier batch must still run without --model. */
+			e->has_model = e->retired[0] != '\0' || strpbrk(
+			    e->model, "abcdefghijklmnopqrstuvwxyz") != NULL;
 			return;
 		}
 	}

@@ -26,6 +26,15 @@ ask(struct setup *s, int i, int flags, const char *what, const char *hint)
 	return s->typed[i][0] != '\0' ? s->typed[i] : NULL;
 }
 
+static bool
+is_retired(const struct conf *conf, const char *provider)
+{
+	struct example	 e;
+
+	example_read(conf, provider, &e);
+	return e.retired[0] != '\0';
+}
+
 /* The one that was named, else that of a kind, else a person says it. */
 int
 choose_provider(struct setup *s)
@@ -41,7 +50,9 @@ choose_provider(struct setup *s)
 	buf_init(&list, FILE_CAP);
 	for (n = 0; n < s->conf->nproviders && n < PROVIDERS_MAX; n++) {
 		names[n] = s->conf->providers[n].desc->name;
-		(void)buf_printf(&list, "%s%s", n > 0 ? ", " : "", names[n]);
+		if (!is_retired(s->conf, names[n]))
+			(void)buf_printf(&list, "%s%s", buf_left(&list) > 0 ?
+			    ", " : "", names[n]);
 	}
 	if (s->provider == NULL)
 		s->provider = ask(s, 0, RPP_ECHO_ON, "provider",
@@ -115,6 +126,9 @@ choose_kind(struct setup *s)
 			return 0;
 		}
 	}
+	if (s->model == NULL && s->example.retired[0] != '\0')
+		return cli_usage(s->cli, "%s is retired: %s; --model sets it "
+		    "up all the same", s->provider, s->example.retired);
 	if (s->model == NULL)
 		s->model = s->example.model;
 	/* capitals, "VOICE-ID", stand for what only the customer knows */
@@ -178,7 +192,8 @@ choose_siblings(struct setup *s)
 
 	while (s->is_vendor &&
 	    (api = example_next_api(s->conf, s->provider, &at)) != NULL) {
-		if (strcmp(api, s->provider) == 0 || has_kind(s->conf, api))
+		if (strcmp(api, s->provider) == 0 || has_kind(s->conf, api) ||
+		    is_retired(s->conf, api))
 			continue;
 		if (conf_find_kind(s->conf, api) != NULL)
 			doctor_say(&s->says, HEALTH_SKIP, "conf", NULL, "%s is "
