@@ -206,6 +206,8 @@ int	 provider_build_put(const struct provider *,
  */
 int	 provider_build_key_check(const struct provider *,
 	    const struct task_context *, struct request *ret, char **ret_error);
+/* Whether a response to that shows a valid key that may not make this GET. */
+bool	 provider_key_is_restricted(int status, const char *body);
 /* provider_build_pricing() asks for the price of the task's model. */
 int	 provider_build_pricing(const struct provider *,
 	    const struct task_context *, struct request *ret, char **ret_error);

@@ -62,6 +62,26 @@ provider_trace_id(const struct provider *p, const struct answer *answer,
 	return NULL;
 }
 
+bool
+provider_key_is_restricted(int status, const char *body)
+{
+	static const char *const signs[] = {
+		"missing scopes",		/* OpenAI */
+		"is not authorized to perform",	/* AWS */
+		"IAM_PERMISSION_DENIED",	/* Vertex AI */
+		"missing_permissions"		/* ElevenLabs */
+	};
+
+	/* Without that right, a Bedrock key can make no request at all. */
+	if ((status != 401 && status != 403) || body == NULL ||
+	    strstr(body, "CallWithBearerToken") != NULL)
+		return false;
+	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+		if (strcasestr(body, signs[i]) != NULL)
+			return true;
+	return false;
+}
+
 /* A synchronous request with this status is over, whether billed or not. */
 static bool
 is_final_error(int status)

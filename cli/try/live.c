@@ -199,6 +199,11 @@ tell_key(struct live *l)
 		(void)printf("%s takes the key %s\n", t->file->desc->name,
 		    name);
 		rc = EXIT_CODE_OK;
+	} else if (provider_key_is_restricted(l->call.status,
+	    buf_text(&l->call.body.text))) {
+		(void)printf("%s takes the key %s; it is restricted, so check "
+		    "that it may generate\n", t->file->desc->name, name);
+		rc = EXIT_CODE_OK;
 	} else if (v.class == SUBMIT_ACCOUNT) {
 		cli_fail(t->cli, "see that it is whole, and of the right "
 		    "account", "%s refuses the key %s: HTTP %d, %s",

@@ -17,7 +17,8 @@ on_checked(struct http_call *c, void *arg)
 
 	if (c->status == 0 || c->status == 408 || c->status >= 500)
 		code = EXIT_CODE_DOWN;
-	else if (c->status >= 401 && c->status <= 403)
+	else if (c->status >= 401 && c->status <= 403 &&
+	    !provider_key_is_restricted(c->status, buf_text(&c->body.text)))
 		code = EXIT_CODE_SECRET;
 	loop_leave(s->w, code);
 }
