@@ -186,6 +186,10 @@ refuse(struct call *c, const char *state, const char *message)
 		i++;
 	if (strcmp(state, "PO503") == 0)
 		answer_add_header(c->caller.request, "Retry-After", HOLD_RETRY);
+	else if (strcmp(state, "PO412") == 0)
+		message = "payonce's database failed after admitting this "
+		    "call, so it may have been bought. Retry: a response that "
+		    "was paid for is returned without a second purchase.";
 	else if (errors[i].status == 503) {
 		log_warnx("database: %s", message);
 		message = "payonce's database failed. Nothing was bought.";

@@ -176,8 +176,7 @@ refuse(struct evhttp_request *request, int status)
 	if (status == 413)
 		answer_send_error(request, 413, "too_large", GATEWAY_TOO_LARGE);
 	else if (status == 503)
-		answer_send_error(request, 503, "overloaded", "There is no "
-		    "room for the body on this host. Retry.");
+		answer_send_error(request, 503, "overloaded", SPOOL_NO_ROOM);
 	else
 		answer_send_error(request, 400, "bad_input", "The length of "
 		    "the body is unclear. Send one Content-Length, or valid "

@@ -50,8 +50,7 @@ refuse_body(struct call *c, int rc)
 	if (rc == PO_ENOMEM)
 		caller_fail(&c->caller, 413, "too_large", GATEWAY_TOO_LARGE);
 	else if (rc == PO_EIO)
-		caller_fail(&c->caller, 503, "overloaded", "There is no room "
-		    "for the body on this host. Retry.");
+		caller_fail(&c->caller, 503, "overloaded", SPOOL_NO_ROOM);
 	else if (rc == PO_ECORRUPT)
 		caller_fail(&c->caller, 400, "bad_input", "The body is not "
 		    "valid in its Content-Encoding.");

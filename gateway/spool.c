@@ -13,13 +13,18 @@
 #include <unistd.h>
 
 #include "common/statedir/bodies.h"
+#include "common/statedir/disk.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "provider/forward.h"
 #include "common/sha256.h"
 
-enum { WINDOW = 2 << 20 };
+enum {
+	WINDOW = 2 << 20,
+	SMALL = 64 << 10,	/* is taken while there is any space */
+	COPIES = 3		/* its input, and both in a local database */
+};
 
 void
 spool_prepare(const char *dir, bool is_first)
@@ -70,6 +75,9 @@ int
 spool_put(struct spool *s, const void *data, size_t len)
 {
 	s->len += len;
+	if (s->path != NULL && s->len > SMALL &&
+	    !disk_has_room(s->fd, len + (uint64_t)COPIES * s->len))
+		return PO_EIO;
 	return fd_write_all(s->fd, data, len);
 }
 

@@ -13,6 +13,11 @@
 #include "common/buf.h"
 #include "common/statedir/recording.h"
 
+#define SPOOL_NO_ROOM	"There is no room for the body: the disk of "	\
+	"state_dir is nearly full, and the rest is kept for receipts and " \
+	"results. Nothing was bought. Free some space (see payonce doctor), " \
+	"then retry."
+
 struct spool {
 	int		 fd;
 	char		*path;		/* NULL: the file has no name */
@@ -29,7 +34,7 @@ void		 spool_prepare(const char *dir, bool is_first);
 /* Without a usable directory the file is in memory.  NULL: see errno. */
 struct spool	*spool_new(const char *dir);
 void		 spool_free(struct spool **);
-/* These return 0, PO_EIO or PO_ENOMEM. */
+/* These return 0, PO_EIO (also if the disk is nearly full) or PO_ENOMEM. */
 int		 spool_put(struct spool *, const void *, size_t len);
 /* Appends a range of the file. */
 int		 spool_read(const struct spool *, size_t at, size_t len,

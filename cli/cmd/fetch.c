@@ -14,6 +14,7 @@
 #include "cli/cli.h"
 #include "common/conf/conf.h"
 #include "common/fdutil.h"
+#include "common/statedir/disk.h"
 #include "common/statedir/locate.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
@@ -121,7 +122,8 @@ fetch_part(struct cli *cli, const char *task, int fd, size_t *at)
 		cli_fail(cli, NULL, "cannot fetch the body of task %s: %s",
 		    task, PQntuples(res) == 1 ? "it has none" :
 		    PQerrorMessage(cli->db));
-	else if (fd_write_all(fd, PQgetvalue(res, 0, 0),
+	else if (!disk_has_room(fd, (size_t)PQgetlength(res, 0, 0)) ||
+	    fd_write_all(fd, PQgetvalue(res, 0, 0),
 	    (size_t)PQgetlength(res, 0, 0)) != 0)
 		cli_fail(cli, NULL, "cannot write the body of task %s: %s",
 		    task, strerror(errno));

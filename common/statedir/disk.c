@@ -3,13 +3,30 @@
  */
 #include "common/statedir/disk.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include <errno.h>
 #include <fts.h>
 #include <stddef.h>
 
-enum { BLOCK_BYTES = 512 };
+/* The reserve is a quarter of a small disk. */
+enum { BLOCK_BYTES = 512, RESERVE_BYTES = 256 << 20, RESERVE_SHARE = 4 };
+
+bool
+disk_has_room(int fd, uint64_t bytes)
+{
+	struct statvfs	 fs;
+
+	/* Some file systems report no size. */
+	if (fstatvfs(fd, &fs) != 0 || fs.f_blocks == 0 ||
+	    (uint64_t)fs.f_bavail * fs.f_frsize >= bytes + MIN(RESERVE_BYTES,
+	    (uint64_t)fs.f_blocks * fs.f_frsize / RESERVE_SHARE))
+		return true;
+	errno = ENOSPC;
+	return false;
+}
 
 void
 disk_measure(const char *dir, struct disk_use *ret)

@@ -4,6 +4,7 @@
 #ifndef PAYONCE_DISK_H
 #define PAYONCE_DISK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* -1: unknown. */
@@ -13,5 +14,10 @@ struct disk_use {
 
 /* Reads the whole tree, so it may take long. */
 void	disk_measure(const char *dir, struct disk_use *ret);
+/*
+ * Whether that many bytes can be written to the file system of fd without
+ * using the reserve for receipts and paid results.  If not, errno is ENOSPC.
+ */
+bool	disk_has_room(int fd, uint64_t bytes);
 
 #endif
