@@ -16,7 +16,7 @@ enum { DETAIL_SHOWN = 300 };
 #define NO_HOST	"removed-receipts"
 
 static const char	pauses_sql[] =
-    "SELECT kind, owner, reason, detail, until_at, left_s "
+    "SELECT kind, owner, reason, detail, until_at, left_s, model "
     "FROM payonce.pause_status ORDER BY kind, owner";
 
 static const char	hosts_sql[] =
@@ -486,22 +486,27 @@ static void
 pauses_list(const struct cli *cli, const PGresult *pauses)
 {
 	const char	*reason;
-	char		 left[32], *detail;
+	char		 left[32], *detail, *model;
 	int		 i;
 
 	for (i = 0; i < PQntuples(pauses); i++) {
 		reason = db_text(pauses, i, "reason");
 		detail = detail_of(pauses, i, "detail");
+		model = detail_of(pauses, i, "model");
 		words_span(db_i64(pauses, i, "left_s", 0), left,
 		    sizeof(left));
 		(void)printf("%spaused%s %s on %s, %s left (%s): %s%s\n"
+		    "%s%s%s"
 		    "     back: by itself; a reload of payonced (SIGHUP) tries "
 		    "at once\n", colour_on(cli, COLOUR_YELLOW),
 		    colour_off(cli, COLOUR_YELLOW), db_text(pauses, i, "kind"),
 		    db_text(pauses, i, "owner"), left, reason,
 		    strcmp(reason, "throttled") == 0 ?
 		    "the provider asks for patience" :
-		    "nothing can be sent", detail != NULL ? detail : "");
+		    "nothing can be sent", detail != NULL ? detail : "",
+		    model != NULL ? "     only the model" : "",
+		    model != NULL ? model : "", model != NULL ? "\n" : "");
+		mem_free(model);
 		mem_free(detail);
 	}
 }

@@ -8,6 +8,7 @@
 #include "tests/unit/suite.h"
 
 #define STOP	REFUSAL_STOP_KIND
+#define DOUBT	REFUSAL_DOUBT_KIND
 #define DEFER	REFUSAL_DEFER_TASK
 #define FAIL	REFUSAL_FAIL_TASK
 
@@ -18,8 +19,14 @@ static const struct {
 	{ "http_403", "This key has no access to that model", FAIL, FAIL },
 	{ "http_403", "acme-large is not available to you", FAIL, FAIL },
 	{ "http_403", "Your organization must be verified", FAIL, FAIL },
-	{ "http_403", "Forbidden", STOP, FAIL },
-	{ "http_403", NULL, STOP, FAIL },
+	{ "http_403", "Forbidden", DEFER, FAIL },
+	{ "http_403", NULL, DEFER, FAIL },
+	{ "http_403", "Blocked: the prompt has a credit card", DEFER, FAIL },
+	{ "http_400", "The File x is not in an ACTIVE state", DEFER, DEFER },
+	{ "http_400", "Your credit balance is too low", STOP, STOP },
+	{ "http_400", "API key not valid", STOP, STOP },
+	{ "http_500", "Internal error", DEFER, DEFER },
+	{ "http_503", "The model is overloaded", STOP, STOP },
 	{ "http_403", "Balance too low for this model", STOP, STOP },
 	{ "http_403", "Invalid API key", STOP, STOP },
 	{ "http_401", "Unauthorized", STOP, STOP },
@@ -38,7 +45,7 @@ static enum refusal_action
 refuse(int64_t task, const char *reason, const char *message, bool is_default)
 {
 	const struct refusal r = { .task = task, .reason = reason,
-	    .is_throttled = strcmp(reason, "http_429") == 0, .message = message,
+	    .is_throttled = strcmp(reason, "http_429") >= 0, .message = message,
 	    .model = "acme-large", .is_default_model = is_default };
 
 	return refusal_decide(&history, &r, &backoff_ms);
@@ -96,6 +103,60 @@ START_TEST(test_real_rate_limit_fails_nothing)
 }
 END_TEST
 
+static const char *const unclear[] = { "http_400", "http_403", "http_500",
+    "http_503" };
+
+/* Many bad requests, in a queue whose other tasks are accepted. */
+START_TEST(test_bad_requests_fail)
+{
+	for (int round = 0; round <= 7; round++)
+		for (int task = 1; task <= 3000; task++) {
+			ck_assert_int_eq(refuse(task, unclear[_i], "no", true),
+			    round < 7 ? DEFER : FAIL);
+			refusal_note_accepted(&history, true);
+		}
+}
+END_TEST
+
+/* Some requests were still in flight when the trouble began. */
+START_TEST(test_general_trouble_fails_nothing)
+{
+	enum refusal_action action = DEFER;
+
+	(void)refuse(1, unclear[_i], "no", true);
+	refusal_note_accepted(&history, true);
+	for (int i = 0; i < 400; i++) {
+		action = refuse(1 + i % 4, unclear[_i], "no", true);
+		ck_assert_int_ne(action, FAIL);
+	}
+	ck_assert_int_eq(action, _i < 2 ? DOUBT : DEFER);
+}
+END_TEST
+
+START_TEST(test_a_lone_request_ends)
+{
+	for (int i = 0; i < (_i < 2 ? 7 : 11); i++)
+		ck_assert_int_eq(refuse(1, unclear[_i], "no", true), DEFER);
+	ck_assert_int_eq(refuse(1, unclear[_i], "no", true), FAIL);
+}
+END_TEST
+
+START_TEST(test_overload_and_money_fail_nothing)
+{
+	for (int i = 0; i < 100; i++) {
+		ck_assert_int_ne(refuse(1, "http_529", NULL, true), FAIL);
+		ck_assert_int_ne(refuse(2, "http_503", "High demand", true),
+		    FAIL);
+		ck_assert_int_ne(refuse(3, "http_429", "Overloaded", true),
+		    FAIL);
+		ck_assert_int_eq(refuse(4, "http_402", NULL, true), STOP);
+		refusal_note_accepted(&history, true);
+	}
+	for (int i = 0; i < 100; i++)
+		ck_assert_int_eq(refuse(5, "http_400", "Billing", true), STOP);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -107,6 +168,10 @@ main(void)
 	tcase_add_test(tc, test_unexplained_403_spares_the_queue);
 	tcase_add_test(tc, test_throttled_alone);
 	tcase_add_test(tc, test_real_rate_limit_fails_nothing);
+	tcase_add_loop_test(tc, test_bad_requests_fail, 0, 4);
+	tcase_add_loop_test(tc, test_general_trouble_fails_nothing, 0, 4);
+	tcase_add_loop_test(tc, test_a_lone_request_ends, 0, 4);
+	tcase_add_test(tc, test_overload_and_money_fail_nothing);
 	suite_add_tcase(s, tc);
 	return suite_run(s);
 }
