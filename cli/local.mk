@@ -58,6 +58,26 @@ libcli_a_SOURCES = \
 	cli/doctor/server.c \
 	cli/doctor/store.c \
 	cli/doctor/work.c \
+	cli/instance/child.c \
+	cli/instance/directory.c \
+	cli/instance/hold.c \
+	cli/instance/instance.h \
+	cli/instance/join.c \
+	cli/instance/keeper.c \
+	cli/instance/message.c \
+	cli/instance/message.h \
+	cli/instance/place.c \
+	cli/instance/place.h \
+	cli/instance/plan.c \
+	cli/instance/plan.h \
+	cli/instance/postgres.c \
+	cli/instance/request.c \
+	cli/instance/request.h \
+	cli/instance/settings.c \
+	cli/instance/site.c \
+	cli/instance/site.h \
+	cli/instance/vendors.c \
+	cli/instance/verbs.c \
 	cli/money/bill.c \
 	cli/money/bill.h \
 	cli/money/import.c \
@@ -72,15 +92,10 @@ libcli_a_SOURCES = \
 	cli/run/run.h \
 	cli/run/sdks.c \
 	cli/run/sdks.h \
-	cli/sandbox/child.c \
 	cli/sandbox/demo.c \
 	cli/sandbox/files.c \
-	cli/sandbox/programs.c \
-	cli/sandbox/real.c \
 	cli/sandbox/sandbox.c \
 	cli/sandbox/sandbox.h \
-	cli/sandbox/share.c \
-	cli/sandbox/vendors.c \
 	cli/setup/choose.c \
 	cli/setup/conf.c \
 	cli/setup/database.c \
@@ -107,4 +122,4 @@ noinst_DATA += uninstalled.dir
 uninstalled.dir: Makefile
 	$(AM_V_GEN)echo '$(abs_top_srcdir)' > $@
 CLEANFILES += uninstalled.dir
-EXTRA_DIST += cli/README.md
+EXTRA_DIST += cli/README.md cli/instance/README.md

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/instance/instance.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "common/report/servers.h"
@@ -309,13 +310,16 @@ help_print(FILE *out)
 
 	(void)fputs("payonce: paid calls run once, from a durable PostgreSQL "
 	    "task table\n\n"
-	    "usage: payonce [-c FILE | -d CONNINFO] VERB ... [--json]\n\n",
+	    "usage: payonce [-c FILE | -d CONNINFO | --state DIR] VERB ... "
+	    "[--json]\n\n",
 	    out);
 	for (v = verbs; v->name != NULL; v++)
 		(void)fprintf(out, "  %-9s %s\n", v->name, v->help);
 	(void)fputs("\n"
 	    "The database comes from -d, else from the configuration: -c, "
-	    "else\nPAYONCE_CONF, else the installed payonce.conf.\n"
+	    "else\nPAYONCE_CONF, else the installed payonce.conf.  Without "
+	    "any, it is that of the\nruns with --real-money; --state DIR names "
+	    "another, such as a batch's.\n"
 	    "`payonce help VERB` explains a verb, payonce(1) all of them; "
 	    "`payonce\nsandbox DIR` gives you everything to try it.  Exit: 0 "
 	    "done, 1 failed,\n2 usage.\n",
@@ -370,7 +374,7 @@ look_at_terminal(struct cli *cli)
 
 /* The options before the verb; returns the verb's place, or < 0. */
 static int
-global_options(struct cli *cli, int argc, char **argv)
+global_options(struct cli *cli, int argc, char **argv, const char **ret_state)
 {
 	int	 i;
 
@@ -383,6 +387,10 @@ global_options(struct cli *cli, int argc, char **argv)
 				cli->conf_path = argv[++i];
 			else
 				cli->conninfo = argv[++i];
+		} else if (strcmp(argv[i], "--state") == 0) {
+			if (i + 1 >= argc)
+				return -cli_usage(cli, "--state needs a value");
+			*ret_state = argv[++i];
 		} else if (strcmp(argv[i], "--json") == 0) {
 			cli->is_json = true;
 		} else if (strcmp(argv[i], "-h") == 0 ||
@@ -411,10 +419,13 @@ main(int argc, char **argv)
 {
 	struct cli		 cli = { .db = NULL };
 	const struct verb	*v;
+	const char		*state = NULL;
 	int			 at, status;
 
+	if (argc == 3 && strcmp(argv[1], INSTANCE_KEEPER) == 0)
+		return instance_keep(&cli, argv[2]);
 	look_at_terminal(&cli);
-	at = global_options(&cli, argc, argv);
+	at = global_options(&cli, argc, argv, &state);
 	if (at < 0)
 		return -at;
 	if (cli.conf_path != NULL && cli.conninfo != NULL)
@@ -423,8 +434,11 @@ main(int argc, char **argv)
 	if ((v = verb_find(argv[at])) == NULL)
 		return verb_unknown(&cli, argv[at]);
 	cli.verb = v;
-	status = v->run(&cli, argc - at - 1, argv + at + 1);
+	argv += at + 1;
+	argc = instance_offer(&cli, state, argc - at - 1, argv);
+	status = argc < 0 ? EXIT_CODE_USAGE : v->run(&cli, argc, argv);
 	db_close(&cli);
+	instance_withdraw(&cli);
 	if (fflush(stdout) != 0 || ferror(stdout)) {
 		/* a full disk or a closed pipe must not look like success */
 		cli_fail(&cli, NULL, "its output cannot be written: %s",

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "cli/batch/batch.h"
-#include "cli/sandbox/sandbox.h"
+#include "cli/instance/instance.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/report/progress.h"
@@ -29,7 +29,7 @@ struct options {
 	bool			 retries_parked;
 	bool			 is_detached;
 	struct retry_options	 order;
-	struct real_options	 real;
+	struct instance		 real;
 };
 
 static int
@@ -244,7 +244,8 @@ print_order(const struct batch *b, const struct quote *q)
 static int
 connect_kind(struct batch *b, struct options *o, bool is_real)
 {
-	int	 rc = is_real ? real_start(b->cli, &o->real, b->key) : 0;
+	int	 rc = is_real ? instance_join_batch(b->cli, &o->real, b->key) :
+		    0;
 
 	if (rc == 0)
 		rc = db_open(b->cli);
@@ -289,7 +290,7 @@ run(struct batch *b, struct options *o, bool is_real)
 		return rc;
 	if (o->order.is_dry || o->is_detached)
 		return print_order(b, &q);
-	if (is_real && (rc = real_release(b->cli)) != 0)
+	if (is_real && (rc = instance_release(b->cli)) != 0)
 		return rc;
 	return follow_batch(b, is_real ? &o->real : NULL);
 }
@@ -318,7 +319,7 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		{ "yes", NULL, &o.order.is_yes },
 		{ "dry-run", NULL, &o.order.is_dry },
 		{ "real-money", NULL, &is_real },
-		{ "state", &o.real.state, NULL }, REAL_OPTIONS(o.real)
+		{ "state", &o.real.state, NULL }, INSTANCE_OPTIONS(o.real)
 	};
 	int		 rc;
 
@@ -331,8 +332,8 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		return opts_status(rc);
 	if (b.out == NULL || b.out[0] == '\0')
 		return cli_usage(cli, "--out is missing");
-	if (!is_real && real_has_options(&o.real))
-		return cli_usage(cli, REAL_NEEDED);
+	if (!is_real && instance_has_options(&o.real))
+		return cli_usage(cli, INSTANCE_NEEDED);
 	if (is_real && o.is_detached)
 		return cli_usage(cli, "--no-wait needs an installed service");
 	if (o.limit != NULL && !opts_i64(cli, "--limit", o.limit, 1, &b.limit))
@@ -348,7 +349,8 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	buf_init(&b.prompt.schema, INPUT_BYTES_MAX);
 	buf_init(&b.prompt.closed, INPUT_BYTES_MAX);
 	rc = run(&b, &o, is_real);
-	real_stop(cli, &o.real);
+	db_close(cli);
+	instance_leave(&o.real);
 	rows_done(&b);
 	prompt_done(&b.prompt);
 	attach_done(&b.attachments);

@@ -166,8 +166,8 @@ int	settings_parse(struct batch *, const char *const *words);
 int	settings_apply(struct batch *, struct row *, struct buf *input);
 
 /* follow.c: real is NULL with an installed service */
-struct real_options;
-int	follow_batch(struct batch *, const struct real_options *real);
+struct instance;
+int	follow_batch(struct batch *, const struct instance *real);
 
 /* parked.c: shows what the parked rows may have cost, asks, and resumes them */
 int	parked_retry(struct batch *, const struct retry_options *);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/batch/batch.h"
-#include "cli/sandbox/sandbox.h"
+#include "cli/instance/instance.h"
 #include "common/mem.h"
 #include "common/mono.h"
 #include "common/process/exitcodes.h"
@@ -96,7 +96,7 @@ advise_purged(const struct batch *b)
 
 static void
 advise(struct batch *b, const struct progress *p, bool has_answers,
-    const struct real_options *real)
+    const struct instance *real)
 {
 	if (b->limit > 0)
 		project(b);
@@ -149,7 +149,7 @@ print_json(struct batch *b, const struct progress *p)
 
 /* Counting a large batch takes long, so it is done less often. */
 static int
-watch(struct batch *b, struct collector *c, const struct real_options *real,
+watch(struct batch *b, struct collector *c, const struct instance *real,
     size_t *lines)
 {
 	struct cli	*cli = b->cli;
@@ -188,7 +188,7 @@ watch(struct batch *b, struct collector *c, const struct real_options *real,
 }
 
 int
-follow_batch(struct batch *b, const struct real_options *real)
+follow_batch(struct batch *b, const struct instance *real)
 {
 	struct cli		*cli = b->cli;
 	struct collector	*c = NULL;
@@ -198,8 +198,8 @@ follow_batch(struct batch *b, const struct real_options *real)
 
 	wait_catch_signals();
 	if (collect_open(b, &c) != 0 || watch(b, c, real, &lines) != 0 ||
-	    (real != NULL && real_hold(cli) != 0) || collect_finish(c) != 0 ||
-	    progress_read(cli, b->job, &p) != 0)
+	    (real != NULL && instance_hold(cli) != 0) ||
+	    collect_finish(c) != 0 || progress_read(cli, b->job, &p) != 0)
 		goto out;
 	if (cli->is_json) {
 		print_json(b, &p);

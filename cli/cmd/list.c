@@ -97,8 +97,8 @@ cmd_list(struct cli *cli, int argc, char **argv)
 		for (i = 0; i < PQntuples(res) && i < limit; i++)
 			json_print_row(res, i);
 	else if (PQntuples(res) == 0)
-		(void)printf(argc == 0 ? "no tasks\n" : "no such tasks; "
-		    "`payonce list` shows all\n");
+		cli_advise(cli, stdout, argc == 0 ? "no tasks\n" : "no such "
+		    "tasks; `payonce list` shows all\n");
 	else
 		rc = list_table(cli, res, (int)limit);
 	PQclear(res);

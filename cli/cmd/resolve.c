@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/instance/instance.h"
 #include "common/buf.h"
 #include "common/mem.h"
 #include "common/num.h"
@@ -372,7 +373,9 @@ cmd_resolve(struct cli *cli, int argc, char **argv)
 		    "their ids, or --kind, --provider, --reason or --since");
 	if ((rc = db_open(cli)) != 0)
 		return rc;
-	if (has_filter)
-		return resolve_filtered(cli, &f, &d, is_yes);
-	return search_and_decide(cli, (const char **)(uintptr_t)argv, n, &d);
+	rc = has_filter ? resolve_filtered(cli, &f, &d, is_yes) :
+	    search_and_decide(cli, (const char **)(uintptr_t)argv, n, &d);
+	if (rc == 0)
+		instance_warn_idle(cli);
+	return rc;
 }

@@ -6,7 +6,8 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/sandbox/sandbox.h"
+#include "cli/instance/instance.h"
+#include "cli/instance/place.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 
@@ -19,7 +20,9 @@ cmd_server(struct cli *cli, int argc, char **argv)
 
 	for (i = 0; i < argc; i++)
 		if (strncmp(argv[i], "--real-money", 12) == 0)
-			return real_gateway(cli, argc, argv);
+			return instance_gateway(cli, argc, argv);
+	if ((i = instance_console(cli, argc)) >= 0)
+		return i;
 	args = mem_array((size_t)argc + 4, sizeof(*args));
 	(void)snprintf(name, sizeof(name), "payonce-%s", cli->verb->name);
 	path = place_program(name);

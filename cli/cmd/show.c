@@ -373,8 +373,8 @@ show_text(struct cli *cli, const PGresult *res, const PGresult *past,
 		(void)printf("\nretried as task %s\n", db_text(res, 0,
 		    "retried_as"));
 	} else if (strcmp(status, "FAILED") == 0) {
-		(void)printf("\nnext: `payonce retry %s` orders it again\n",
-		    db_text(res, 0, "id"));
+		cli_advise(cli, stdout, "\nnext: `payonce retry %s` orders it "
+		    "again\n", db_text(res, 0, "id"));
 	}
 	return rc;
 }

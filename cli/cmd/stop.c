@@ -47,9 +47,9 @@ kind_warn(struct cli *cli, const char *kind)
 		    "status` lists the kinds\n", kind);
 	if (db_count(cli, "SELECT 1 FROM payonce.kind_hold WHERE kind = $1",
 	    1, &kind) > 0)
-		(void)fprintf(stderr, "payonce: note: the kind %s is held, and "
-		    "the task waits; `payonce status` shows the way back\n",
-		    kind);
+		cli_advise(cli, stderr, "payonce: note: the kind %s is held, "
+		    "and the task waits; `payonce status` shows the way "
+		    "back\n", kind);
 }
 
 /*
@@ -90,8 +90,9 @@ cancel_tell(struct cli *cli, const char *id, const char *since, int *looks)
 		if (wait_next(cli, CANCEL_LOOK_MS) != 0)
 			return EXIT_CODE_FAILED;
 	}
-	(void)printf("task %s is to be canceled, and nobody has come to it "
-	    "yet: `payonce show %s` tells what comes of it\n", id, id);
+	cli_advise(cli, stdout, "task %s is to be canceled, and nobody has "
+	    "come to it yet: `payonce show %s` tells what comes of it\n", id,
+	    id);
 	return EXIT_CODE_OK;
 }
 
@@ -212,8 +213,8 @@ cmd_release(struct cli *cli, int argc, char **argv)
 		(void)printf("%s is claimed again\n", argv[0]);
 	else if (db_count(cli, "SELECT 1 FROM payonce.pause_status WHERE "
 	    "kind = $1", 1, params) > 0)
-		(void)printf("%s was not held; it pauses: `payonce status` "
-		    "tells for how long\n", argv[0]);
+		cli_advise(cli, stdout, "%s was not held; it pauses: "
+		    "`payonce status` tells for how long\n", argv[0]);
 	else
 		(void)printf("%s was not held\n", argv[0]);
 	PQclear(res);

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/instance/instance.h"
 #include "common/buf.h"
 #include "common/mem.h"
 #include "common/mono.h"
@@ -355,6 +356,7 @@ cmd_watch(struct cli *cli, int argc, char **argv)
 		return rc;
 	w.ids = ids;
 	if ((rc = db_open(cli)) == 0) {
+		instance_warn_idle(cli);
 		wait_catch_signals();
 		wait_start(cli);
 		rc = watch_run(cli, &w);

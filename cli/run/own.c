@@ -3,12 +3,10 @@
  */
 #include "cli/run/own.h"
 
-#include "common/fdutil.h"
-
 bool
 own_has_options(const struct own *o)
 {
-	return real_has_options(&o->options);
+	return instance_has_options(&o->options);
 }
 
 int
@@ -16,13 +14,13 @@ own_join(struct cli *cli, struct own *o)
 {
 	int	 rc;
 
-	o->has_state_option = o->options.state != NULL;
-	o->share.fd = -1;
-	if ((rc = share_join(cli, &o->options, &o->share)) != 0)
+	o->has_state_option = o->options.state != NULL ||
+	    instance_is_shadowed();
+	if ((rc = instance_join(cli, &o->options, INSTANCE_RUN)) != 0)
 		return rc;
-	o->origin = o->share.origin;
-	o->key = o->share.key;
-	o->vendors = o->share.vendors;
+	o->origin = o->options.origin;
+	o->key = o->options.key;
+	o->vendors = o->options.vendors;
 	o->state = o->options.state;
 	(void)snprintf(o->conf, sizeof(o->conf), "%s/payonce.conf", o->state);
 	return 0;
@@ -31,6 +29,5 @@ own_join(struct cli *cli, struct own *o)
 void
 own_leave(struct own *o)
 {
-	if (o->origin != NULL)
-		fd_close(&o->share.fd);
+	instance_leave(&o->options);
 }

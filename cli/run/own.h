@@ -5,7 +5,9 @@
 #define PAYONCE_CLI_RUN_OWN_H
 
 #include "cli/cli.h"
-#include "cli/sandbox/sandbox.h"
+#include "cli/instance/instance.h"
+#include "cli/run/sdks.h"
+#include "common/mono.h"
 
 #define OWN_OPTIONS(o)							\
 	{ "state", &(o).options.state, NULL },				\
@@ -14,14 +16,13 @@
 	{ "concurrency", &(o).options.concurrency, NULL }
 
 struct own {
-	struct real_options	 options;
-	struct share		 share;
+	struct instance		 options;
 	/* own_join() sets the rest. */
 	const char		*origin;	/* of the gateway */
 	const char		*key;		/* the client key */
 	const char		*vendors;	/* separated by blanks */
 	const char		*state;		/* the directory */
-	bool			 has_state_option;
+	bool			 has_state_option;	/* advice needs it */
 	char			 conf[PATH_MAX + 16];
 };
 

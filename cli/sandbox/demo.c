@@ -40,7 +40,7 @@ enum {
 };
 
 struct demo {
-	struct sandbox	*sandbox;
+	struct site	*sandbox;
 	struct cli	*cli;
 	char		 job[24];	/* job_id of the demo's tasks */
 	pid_t		 sandbox_pid;	/* our parent: payonced's parent too */
@@ -156,7 +156,7 @@ static void	report_parked(const struct cli *, const PGresult *);
 static int	report_verdict(const struct demo *, const PGresult *);
 
 int
-demo_run(struct sandbox *sb, int64_t tasks)
+demo_run(struct site *sb, int64_t tasks)
 {
 	struct demo	 d = { .sandbox = sb, .cli = sb->cli,
 	    .sandbox_pid = getppid() };
@@ -427,7 +427,7 @@ static int
 report(struct demo *d)
 {
 	const char	*params[] = { d->job, NULL };
-	char		*path = files_path(d->sandbox, "ledger.jsonl");
+	char		*path = mem_printf("%s/ledger.jsonl", d->sandbox->dir);
 	char		*ledger = NULL;
 	PGresult	*res = NULL;
 	size_t		 len;

@@ -74,6 +74,8 @@ find_conninfo(struct cli *cli)
 {
 	if (cli->conninfo != NULL)
 		return mem_strdup(cli->conninfo);
+	if (cli->locate != NULL && cli->locate(cli) != 0)
+		return NULL;
 	conf_free(&cli->conf);
 	cli->conf = db_conf(cli, "correct the file; -d 'host=... dbname=...' "
 	    "works without it", "give -c FILE, or -d 'host=... dbname=...'; "

@@ -49,8 +49,9 @@ advice_command(const struct cli *cli)
 	    cli->conninfo;
 	char		*quoted, *s;
 
-	if (value == NULL)
-		return mem_strdup("payonce");
+	if (cli->command != NULL || value == NULL)
+		return mem_strdup(cli->command != NULL ? cli->command :
+		    "payonce");
 	/* a password does not belong on the screen */
 	if (cli->conninfo != NULL && cli->where != NULL)
 		value = cli->where;

@@ -26,6 +26,30 @@ say(const struct cli *cli, const char *fmt, va_list ap)
 }
 
 void
+cli_advise(const struct cli *cli, FILE *out, const char *fmt, ...)
+{
+	static const char	 mark[] = "`payonce ";
+	const char		*rest, *at;
+	char			*text;
+	va_list			 ap;
+
+	va_start(ap, fmt);
+	if (vasprintf(&text, fmt, ap) == -1)
+		text = NULL;
+	va_end(ap);
+	for (rest = text; rest != NULL && cli->command != NULL &&
+	    (at = strstr(rest, mark)) != NULL; rest = at + strlen(mark)) {
+		const bool	 is_bare = at[strlen(mark)] != '-' &&
+				    strncmp(at + strlen(mark), "help", 4) != 0;
+
+		(void)fprintf(out, "%.*s`%s ", (int)(at - rest), rest,
+		    is_bare ? cli->command : "payonce");
+	}
+	(void)fputs(rest != NULL ? rest : "out of memory\n", out);
+	free(text);
+}
+
+void
 cli_fail(const struct cli *cli, const char *next, const char *fmt, ...)
 {
 	char	 line[2048];
@@ -41,7 +65,7 @@ cli_fail(const struct cli *cli, const char *next, const char *fmt, ...)
 		log_warnx("%s%s%s", line, next != NULL ? "; next: " : "",
 		    next != NULL ? next : "");
 	else if (next != NULL)
-		(void)fprintf(stderr, "  next: %s\n", next);
+		cli_advise(cli, stderr, "  next: %s\n", next);
 }
 
 int

@@ -29,6 +29,9 @@ struct cli {
 	PGconn			*db;		/* NULL until db_open() */
 	char			*where;		/* the database, for people */
 	struct conf		*conf;		/* NULL with -d */
+	/* With a private instance: */
+	int			(*locate)(struct cli *); /* sets conf_path */
+	char			*command;	/* "payonce --state DIR" */
 };
 
 struct verb {
@@ -47,6 +50,9 @@ void	cli_fail(const struct cli *, const char *next, const char *fmt, ...)
 /* cli_usage() is cli_fail() with the verb's usage line; EXIT_CODE_USAGE. */
 int	cli_usage(const struct cli *, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
+/* Prints text; the commands that it advises get cli->command, if it is set. */
+void	cli_advise(const struct cli *, FILE *, const char *fmt, ...)
+	    __attribute__((format(printf, 3, 4)));
 void	cli_help(const struct verb *);
 /* cli_who() is the person who calls, also behind sudo; for --actor. */
 const char	*cli_who(void);

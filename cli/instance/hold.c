@@ -1,0 +1,36 @@
+/*
+ * hold.c - holds the kinds of a batch's instance while the batch is not
+ * confirmed.
+ */
+#include "cli/cli.h"
+#include "cli/instance/instance.h"
+#include "common/process/exitcodes.h"
+
+static int
+execute(struct cli *cli, const char *sql)
+{
+	PGresult	*res = db_query(cli, sql, 0, NULL);
+	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
+
+	PQclear(res);
+	return rc;
+}
+
+int
+instance_hold(struct cli *cli)
+{
+	return execute(cli, "WITH old AS (DELETE FROM payonce.kind_hold "
+	    "RETURNING 1) INSERT INTO payonce.kind_hold (kind, reason, detail, "
+	    "by_host) SELECT kind, 'operator', 'the batch is not running', "
+	    "'payonce batch' FROM payonce.kind, (SELECT count(*) FROM old) n");
+}
+
+int
+instance_release(struct cli *cli)
+{
+	const int	 rc = execute(cli, "DELETE FROM payonce.kind_hold "
+			    "WHERE by_host = 'payonce batch' "
+			    "RETURNING pg_notify('payonce_new', kind)");
+
+	return rc != 0 ? rc : execute(cli, "SELECT payonce.resend_lost()");
+}

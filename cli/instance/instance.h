@@ -1,0 +1,111 @@
+/*
+ * instance.h - the private instance of --real-money, as commands use it.
+ *
+ * A command joins the instance of a state directory, which is started if need
+ * be, and leaves it when it is done.  README.md has the lifecycle.
+ */
+#ifndef PAYONCE_INSTANCE_H
+#define PAYONCE_INSTANCE_H
+
+#include <limits.h>
+#include <stdbool.h>
+
+#include "common/buf.h"
+
+struct cli;
+struct conf;
+
+#define INSTANCE_OPTIONS(o)						\
+	{ "key-file", &(o).key_file, NULL },				\
+	{ "settings", &(o).settings, NULL },				\
+	{ "estimate", &(o).estimate, NULL },				\
+	{ "concurrency", &(o).concurrency, NULL }
+#define INSTANCE_NEEDED	"--state, --key-file, --settings, --estimate and " \
+			"--concurrency need --real-money"
+/* The first argument of the process that manages a state directory. */
+#define INSTANCE_KEEPER	"--keeper"
+
+enum instance_role {
+	INSTANCE_VERB,		/* needs only the database */
+	INSTANCE_CONSOLE,	/* and the console */
+	INSTANCE_RUN,		/* these three bring keys, and may buy */
+	INSTANCE_BATCH,
+	INSTANCE_GATEWAY
+};
+
+/* One command's use of an instance.  Zero it, then set the options. */
+struct instance {
+	const char	*provider;	/* NULL: each vendor that has a key */
+	const char	*model;
+	const char	*state;		/* NULL: the default, which is set */
+	const char	*key_file;
+	const char	*settings;	/* a file of lines for payonce.conf */
+	const char	*concurrency;
+	const char	*estimate;	/* of one task */
+	bool		 asks_nothing;
+	/* instance_join() sets the rest. */
+	enum instance_role role;
+	bool		 is_joined;
+	bool		 is_serving;	/* somebody has brought keys */
+	int		 fd;		/* keeps the instance running */
+	const char	*origin;	/* of the gateway */
+	const char	*key;		/* its client key */
+	const char	*vendors;	/* separated by blanks */
+	const char	*console;	/* the URL that logs in */
+	struct buf	 reply;		/* has these four strings */
+	char		 default_state[PATH_MAX];
+	char		 conf[PATH_MAX + 16];
+};
+
+/* Unless noted, an int is 0, or an exit code after saying what is wrong. */
+
+/* join.c */
+
+bool	instance_has_options(const struct instance *);
+/* Sets state to the default directory with this name; false: there is none. */
+bool	instance_default_state(struct instance *, const char *name);
+#define INSTANCE_RUNS	"runs"
+int	instance_join(struct cli *, struct instance *, enum instance_role);
+/* Joins the instance of this batch, and points cli at it. */
+int	instance_join_batch(struct cli *, struct instance *, const char *key);
+/* It may be called without a join. */
+void	instance_leave(struct instance *);
+/* Whether a process manages this state directory. */
+bool	instance_is_running(const char *state);
+
+/* request.c */
+
+/* The provider files under these settings, for conf_free(); NULL if invalid. */
+struct conf	*instance_load_conf(const struct instance *,
+		    const char *settings_text);
+
+/* hold.c: rows left by an interrupted batch wait until it is confirmed again */
+
+int	instance_hold(struct cli *);
+int	instance_release(struct cli *);
+
+/* verbs.c */
+
+/* Whether a verb without --state would use a configuration, not an instance. */
+bool	instance_is_shadowed(void);
+/*
+ * Lets the verb of cli find an instance when it opens the database, and takes
+ * --state out of its arguments.  Returns their new number, or -1.
+ */
+int	instance_offer(struct cli *, const char *state, int argc, char **argv);
+/* Leaves the instance that the verb has found, if any. */
+void	instance_withdraw(struct cli *);
+/* Says so if tasks wait in an instance that has no keys. */
+void	instance_warn_idle(struct cli *);
+/* payonce console; -1 if the ordinary program is to run. */
+int	instance_console(struct cli *, int argc);
+/* payonce gateway --real-money */
+int	instance_gateway(struct cli *, int argc, char **argv);
+/* The same after its options are parsed. */
+int	instance_serve(struct cli *, struct instance *);
+
+/* keeper.c */
+
+int	instance_keep(struct cli *, const char *state);
+
+#endif

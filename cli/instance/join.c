@@ -1,0 +1,292 @@
+/*
+ * join.c - a command's side of the instance: finding, starting, leaving.
+ */
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "cli/instance/instance.h"
+#include "cli/instance/message.h"
+#include "cli/instance/request.h"
+#include "cli/instance/site.h"
+#include "common/fdutil.h"
+#include "common/mem.h"
+#include "common/process/exitcodes.h"
+#include "common/sha256.h"
+#include "common/text.h"
+
+enum {
+	TICK_MS = 20,
+	SILENT_MS = 2000,	/* a shorter wait is not mentioned */
+	RUN_LEAVE_S = 10,
+	READY_FD = 3
+};
+
+enum answer { ANSWER_NONE, ANSWER_GIVEN, ANSWER_FOREIGN };
+
+bool
+instance_has_options(const struct instance *o)
+{
+	return o->state != NULL || o->key_file != NULL || o->settings != NULL ||
+	    o->concurrency != NULL || o->estimate != NULL;
+}
+
+/* Root runs the instance as another user, who cannot enter root's home. */
+bool
+instance_default_state(struct instance *o, const char *name)
+{
+	const char	*xdg = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
+	char		*to = o->default_state;
+
+	if (xdg != NULL && xdg[0] == '/')
+		(void)snprintf(to, PATH_MAX, "%s/payonce/%s", xdg, name);
+	else if (geteuid() == 0)
+		(void)snprintf(to, PATH_MAX, "/var/lib/payonce-%s", name);
+	else if (home != NULL)
+		(void)snprintf(to, PATH_MAX, "%s/.local/state/payonce/%s", home,
+		    name);
+	else
+		return false;
+	o->state = to;
+	return true;
+}
+
+static int
+choose_state(const struct cli *cli, struct instance *o, const char *name)
+{
+	if (cli->conf_path != NULL || cli->conninfo != NULL)
+		return cli_usage(cli, "--real-money has its own database; "
+		    "leave out -c and -d");
+	if (o->state == NULL && !instance_default_state(o, name))
+		return cli_usage(cli, "without HOME, name a directory with "
+		    "--state DIR");
+	return 0;
+}
+
+bool
+instance_is_running(const char *state)
+{
+	char	 path[SITE_PATH_MAX];
+	int	 fd;
+	bool	 is_locked;
+
+	(void)snprintf(path, sizeof(path), "%s/" SITE_LOCK, state);
+	fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	is_locked = fd != -1 && flock(fd, LOCK_SH | LOCK_NB) != 0;
+	fd_close(&fd);
+	return is_locked;
+}
+
+/* Keys go only to a process of the user who owns the directory. */
+static enum answer
+ask(const struct cli *cli, struct instance *o, const struct buf *request)
+{
+	struct sockaddr_un	 address = { .sun_family = AF_UNIX };
+	struct ucred		 peer;
+	struct stat		 st;
+	socklen_t		 len = sizeof(peer);
+	enum answer		 answer = ANSWER_NONE;
+	char			 path[32];
+	int			 dir = open(o->state, O_PATH | O_CLOEXEC);
+
+	/* The directory's own path may be too long for an address. */
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", dir);
+	(void)snprintf(address.sun_path, sizeof(address.sun_path),
+	    "%s/run/" MESSAGE_SOCKET, path);
+	o->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	message_set_timeout(o->fd, SITE_STOP_MS / 1000);
+	if (directory_check_owner(cli, o->state) != 0)
+		answer = ANSWER_FOREIGN;
+	else if (connect(o->fd, (struct sockaddr *)&address,
+	    sizeof(address)) != 0)
+		answer = ANSWER_NONE;
+	else if (getsockopt(o->fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 ||
+	    fstat(dir, &st) != 0 || peer.uid != st.st_uid ||
+	    directory_check_owner(cli, path) != 0) {
+		cli_fail(cli, "stop that process, or give --state DIR",
+		    "another user's process listens in %s; nothing was sent",
+		    o->state);
+		answer = ANSWER_FOREIGN;
+	} else if (message_send(o->fd, request) &&
+	    message_receive(o->fd, &o->reply))
+		answer = ANSWER_GIVEN;
+	fd_close(&dir);
+	return answer;
+}
+
+/* The keeper outlives this command, so it must not inherit the keys. */
+static void
+become_keeper(const char *state, int ready_fd)
+{
+	static const char *const kept[] = { "PATH=", "TZ=", "LD_LIBRARY_PATH=",
+	    "PAYONCE_PG_BIN=", "PAYONCE_LIBEXEC=", "ASAN_OPTIONS=",
+	    "LSAN_OPTIONS=", "UBSAN_OPTIONS=" };
+	char	**to = environ, self[PATH_MAX];
+
+	/* Whoever kills the command's process tree must not find the keeper. */
+	if (setsid() == -1 || fork() != 0 || dup2(ready_fd, READY_FD) == -1 ||
+	    fcntl(READY_FD, F_SETFD, 0) == -1)
+		_exit(EXIT_CODE_OK);
+	closefrom(READY_FD + 1);
+	for (char **from = environ; *from != NULL; from++)
+		for (size_t i = 0; i < sizeof(kept) / sizeof(*kept); i++)
+			if (strncmp(*from, kept[i], strlen(kept[i])) == 0)
+				*to++ = *from;
+	*to = NULL;
+	if (realpath("/proc/self/exe", self) != NULL)
+		(void)execl(self, "payonce", INSTANCE_KEEPER, state,
+		    (char *)NULL);
+	perror("payonce: cannot start the instance");
+	_exit(EXIT_CODE_FATAL);
+}
+
+/* Returns when the keeper listens, has failed, or has lost to another one. */
+static int
+start(const struct cli *cli, const char *state)
+{
+	int	 ready[2];
+	char	 verdict = '?';
+	pid_t	 pid;
+
+	(void)fflush(stdout);
+	if (pipe2(ready, O_CLOEXEC) != 0 || (pid = fork()) == -1) {
+		cli_fail(cli, NULL, "fork: %s", strerror(errno));
+		return EXIT_CODE_FAILED;
+	}
+	if (pid == 0)
+		become_keeper(state, ready[1]);
+	fd_close(&ready[1]);
+	(void)waitpid(pid, NULL, 0);
+	if (read(ready[0], &verdict, 1) != 1)
+		cli_fail(cli, "run this command again", "the instance in %s "
+		    "ended while it was starting", state);
+	fd_close(&ready[0]);
+	return verdict == '\0' ? 0 : EXIT_CODE_FAILED;
+}
+
+static int
+accept_reply(struct instance *o)
+{
+	const char	*said = message_get(&o->reply, "said");
+	const char	*status = message_get(&o->reply, "status");
+
+	if (said != NULL)
+		(void)fputs(said, stderr);
+	if (!text_is_same(status, "0"))
+		return text_is_same(status, "2") ? EXIT_CODE_USAGE :
+		    EXIT_CODE_FAILED;
+	o->origin = message_get(&o->reply, "origin");
+	o->key = message_get(&o->reply, "key");
+	o->vendors = message_get(&o->reply, "vendors");
+	o->console = message_get(&o->reply, "console");
+	o->is_serving = message_get(&o->reply, "serving") != NULL;
+	o->is_joined = true;
+	return 0;
+}
+
+static int
+reach(const struct cli *cli, struct instance *o, const struct buf *request)
+{
+	const struct mono	 began = mono_now();
+	const char		*why;
+	enum answer		 answer;
+	bool			 is_said = false;
+
+	while ((answer = ask(cli, o, request)) != ANSWER_FOREIGN) {
+		if (answer == ANSWER_GIVEN && !text_is_same(MESSAGE_WAIT,
+		    message_get(&o->reply, "status")))
+			return accept_reply(o);
+		fd_close(&o->fd);
+		why = answer == ANSWER_GIVEN ? message_get(&o->reply, "said") :
+		    "another payonce is starting or stopping there";
+		if (mono_diff_ms(mono_now(), began) > SITE_STOP_MS) {
+			cli_fail(cli, "stop it, or give --state DIR", "%s is "
+			    "in use: %s", o->state, why);
+			break;
+		}
+		if (answer == ANSWER_NONE && !instance_is_running(o->state)) {
+			if (start(cli, o->state) != 0)
+				break;
+			continue;
+		}
+		if (!is_said && answer == ANSWER_GIVEN &&
+		    mono_diff_ms(mono_now(), began) > SILENT_MS) {
+			cli_fail(cli, NULL, "waiting for %s: %s", o->state,
+			    why);
+			is_said = true;
+		}
+		(void)poll(NULL, 0, TICK_MS);
+	}
+	return EXIT_CODE_FAILED;
+}
+
+int
+instance_join(struct cli *cli, struct instance *o, enum instance_role role)
+{
+	struct buf	 request;
+	int		 rc;
+
+	o->role = role;
+	o->fd = -1;
+	if (role >= INSTANCE_RUN && (rc = choose_state(cli, o,
+	    o->provider != NULL ? o->provider : INSTANCE_RUNS)) != 0)
+		return rc;
+	(void)snprintf(o->conf, sizeof(o->conf), "%s/payonce.conf", o->state);
+	buf_init(&request, MESSAGE_MAX);
+	if ((rc = request_make(cli, o, &request)) == 0)
+		rc = reach(cli, o, &request);
+	message_done(&request);
+	if (rc != 0) {
+		fd_close(&o->fd);
+		message_done(&o->reply);
+	}
+	return rc;
+}
+
+/* Each batch has its own instance: starting one must not resume another. */
+int
+instance_join_batch(struct cli *cli, struct instance *o, const char *key)
+{
+	char	 name[SHA256_TEXT];
+	int	 rc;
+
+	if (sha256_text(key, strlen(key), name) != 0)
+		return EXIT_CODE_FAILED;
+	name[12] = '\0';
+	if ((rc = choose_state(cli, o, name)) == 0 &&
+	    (rc = instance_join(cli, o, INSTANCE_BATCH)) == 0)
+		cli->conf_path = o->conf;
+	return rc;
+}
+
+/* The keeper closes the socket once it has removed the keys that it can. */
+void
+instance_leave(struct instance *o)
+{
+	struct buf	 request;
+
+	if (!o->is_joined)
+		return;
+	o->is_joined = false;
+	(void)fflush(stdout);
+	buf_init(&request, MESSAGE_MAX);
+	if (o->role == INSTANCE_RUN)
+		message_set_timeout(o->fd, RUN_LEAVE_S);
+	if (o->role != INSTANCE_VERB &&
+	    message_add(&request, "version", PACKAGE_VERSION) &&
+	    message_send(o->fd, &request))
+		(void)message_receive(o->fd, &request);
+	message_done(&request);
+	message_done(&o->reply);
+	fd_close(&o->fd);
+}

@@ -1,0 +1,509 @@
+/*
+ * keeper.c - the process that manages a state directory, and its lifecycle.
+ *
+ * It runs in a session of its own, so that killing a command loses no response.
+ * Each command that uses the instance is a member while it stays connected; a
+ * buyer is a member that has brought keys.  README.md draws the states.
+ */
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "cli/instance/instance.h"
+#include "cli/instance/message.h"
+#include "cli/instance/plan.h"
+#include "common/fdutil.h"
+#include "common/mem.h"
+#include "common/process/exitcodes.h"
+#include "common/text.h"
+
+enum {
+	MEMBERS_MAX = 900,
+	READY_FD = 3,
+	REQUEST_S = 5,		/* for a request to arrive whole */
+	TICK_MS = 50,
+	LINGER_MS = 1000,	/* the database waits for the next command */
+	DRAIN_RESTARTS = 5,	/* of a payonced that keeps failing */
+	WAIT = -1		/* beside the exit codes */
+};
+
+enum state {
+	STATE_DATABASE,		/* only PostgreSQL runs, and no key is stored */
+	STATE_SERVING,		/* payonced runs for at least one buyer */
+	STATE_DRAINING,		/* it finishes the calls that runs have left */
+	STATE_STOPPING,		/* it waits for sent requests, and exits */
+	STATE_DOWN		/* the keeper exits */
+};
+
+struct member {
+	int			 fd;
+	enum instance_role	 role;
+	bool			 is_joined;
+	bool			 is_leaving;	/* waits for us to close fd */
+};
+
+struct keeper {
+	struct site	 site;
+	struct plan	 plan;
+	enum state	 state;
+	struct mono	 entered_at;	/* that state */
+	struct mono	 used_at;	/* by any command */
+	unsigned int	 restarts;	/* payonced's, at entered_at */
+	bool		 is_patient;	/* the last buyer to go was a run */
+	bool		 has_console;
+	struct timespec	 accounts_at;	/* of the running console's accounts */
+	int		 listen_fd;
+	struct member	 members[MEMBERS_MAX];
+	size_t		 count;
+};
+
+static void
+enter(struct keeper *k, enum state state)
+{
+	static const char *const names[] = { "database", "serving", "draining",
+	    "stopping", "down" };
+
+	k->state = state;
+	k->entered_at = mono_now();
+	k->restarts = k->site.children[CHILD_SUPERVISOR].restarts;
+	(void)dprintf(STDOUT_FILENO, "%lld keeper %ld: %s\n",
+	    (long long)time(NULL), (long)getpid(), names[state]);
+	if (state == STATE_STOPPING)
+		child_stop(&k->site, CHILD_SUPERVISOR);
+}
+
+/* How many members have one of these roles, which are bits. */
+static size_t
+count_roles(const struct keeper *k, unsigned int roles)
+{
+	size_t	 n = 0;
+
+	for (size_t i = 0; i < k->count; i++)
+		n += k->members[i].is_joined &&
+		    (roles & 1u << k->members[i].role) != 0;
+	return n;
+}
+
+#define BUYERS	(1u << INSTANCE_RUN | 1u << INSTANCE_BATCH | \
+		    1u << INSTANCE_GATEWAY)
+#define VIEWERS	(1u << INSTANCE_CONSOLE | 1u << INSTANCE_GATEWAY)
+
+/* ---- the console --------------------------------------------------------- */
+
+static struct timespec
+accounts_time(const struct site *s)
+{
+	char		 path[SITE_PATH_MAX];
+	struct stat	 st = { .st_size = 0 };
+
+	(void)stat(directory_path(s, "secrets/console.users", path), &st);
+	return st.st_mtim;
+}
+
+static bool
+is_console_up(struct site *s)
+{
+	const struct sockaddr_in a = { .sin_family = AF_INET,
+	    .sin_port = htons((uint16_t)s->console_port),
+	    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	int	 fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	bool	 is_up = connect(fd, (const void *)&a, sizeof(a)) == 0;
+
+	fd_close(&fd);
+	return is_up;
+}
+
+static int
+start_console(struct keeper *k)
+{
+	struct site	*s = &k->site;
+
+	if (s->console == NULL && site_add_console(s) != 0)
+		return EXIT_CODE_FAILED;
+	while (!k->has_console && s->children[CHILD_CONSOLE].pid != 0)
+		(void)child_wait(s, -1, NULL);
+	k->accounts_at = accounts_time(s);
+	if (!k->has_console && child_start(s, CHILD_CONSOLE, mem_printf("%s\n"
+	    "-c\n%s\n--listen\n127.0.0.1:%d", s->place.console != NULL ?
+	    s->place.console : "payonce-console", s->conf,
+	    s->console_port)) != 0)
+		return EXIT_CODE_FAILED;
+	k->has_console = true;
+	return child_await(s, CHILD_CONSOLE, 2, is_console_up);
+}
+
+/* It reads its accounts only at its start. */
+static void
+tend_console(struct keeper *k)
+{
+	const struct timespec	 at = accounts_time(&k->site);
+	const pid_t		 pid = k->site.children[CHILD_CONSOLE].pid;
+
+	if (count_roles(k, VIEWERS) == 0) {
+		child_stop(&k->site, CHILD_CONSOLE);
+		k->has_console = false;
+	} else if (memcmp(&at, &k->accounts_at, sizeof(at)) != 0 && pid > 0) {
+		k->accounts_at = at;
+		(void)kill(pid, SIGTERM);
+	}
+}
+
+/* ---- joining ------------------------------------------------------------- */
+
+/* Discards what this request has printed so far. */
+static void
+clear_said(void)
+{
+	(void)!ftruncate(STDERR_FILENO, 0);
+	(void)lseek(STDERR_FILENO, 0, SEEK_SET);
+}
+
+static int
+ask_to_wait(const char *why)
+{
+	clear_said();
+	(void)fputs(why, stderr);
+	return WAIT;
+}
+
+static int
+begin_serving(struct keeper *k, struct buf *request, bool is_batch,
+    struct buf *vendors)
+{
+	struct cli	*cli = k->site.cli;
+	int		 rc;
+
+	if (site_has_former(&k->site))
+		return ask_to_wait("the payonced of a killed instance is "
+		    "finishing its requests");
+	/* The release must see the decisions of this configuration. */
+	if ((rc = plan_begin(&k->plan, request, is_batch, vendors)) == 0 &&
+	    (!is_batch || (rc = instance_hold(cli)) == 0) &&
+	    (rc = site_start_supervisor(&k->site)) == 0 && !is_batch)
+		rc = instance_release(cli);
+	enter(k, rc == 0 ? STATE_SERVING : STATE_STOPPING);
+	return rc;
+}
+
+static int
+share_serving(struct keeper *k, const struct buf *request, bool is_batch,
+    struct buf *vendors)
+{
+	const pid_t	 payonced = k->site.children[CHILD_SUPERVISOR].pid;
+	const bool	 is_alone = count_roles(k, BUYERS) == 0;
+	const char	*conflict = plan_conflict(&k->plan, request, is_alone);
+	bool		 is_new;
+	int		 rc;
+
+	clear_said();
+	if (conflict != NULL && is_alone) {
+		enter(k, STATE_STOPPING);
+		return ask_to_wait("an earlier command's requests are ending");
+	}
+	if (conflict != NULL && is_batch)
+		return ask_to_wait("another command is buying there");
+	if (conflict != NULL) {
+		cli_fail(k->site.cli, "wait for it to end, or give --state DIR",
+		    "another running command uses %s %s", k->site.dir,
+		    conflict);
+		return EXIT_CODE_FAILED;
+	}
+	rc = plan_extend(&k->plan, request, vendors, &is_new);
+	if (is_new && payonced > 0)
+		(void)kill(payonced, SIGHUP);
+	if (rc == 0)
+		enter(k, STATE_SERVING);
+	return rc;
+}
+
+static int
+admit(struct keeper *k, enum instance_role role, struct buf *request,
+    struct buf *vendors)
+{
+	const bool	 is_batch = role == INSTANCE_BATCH;
+	int		 rc;
+
+	if (!text_is_same(message_get(request, "version"), PACKAGE_VERSION))
+		return ask_to_wait("payonce " PACKAGE_VERSION " runs there");
+	if (k->site.is_stopped ||
+	    (role >= INSTANCE_RUN && k->state == STATE_STOPPING))
+		return ask_to_wait("an earlier command's requests are ending");
+	if ((rc = postgres_await(&k->site)) == 0 && role >= INSTANCE_RUN)
+		rc = k->state == STATE_DATABASE ?
+		    begin_serving(k, request, is_batch, vendors) :
+		    share_serving(k, request, is_batch, vendors);
+	return rc == 0 && (VIEWERS & 1u << role) != 0 ? start_console(k) : rc;
+}
+
+static void
+reply(const struct keeper *k, int fd, int rc, const char *vendors)
+{
+	char		*key = directory_read(&k->site, "gateway.key");
+	char		*said = NULL, status[16], origin[32];
+	struct buf	 m;
+
+	(void)snprintf(status, sizeof(status), "%d", rc);
+	(void)snprintf(origin, sizeof(origin), "http://127.0.0.1:%d",
+	    k->site.gateway_port);
+	(void)lseek(STDERR_FILENO, 0, SEEK_SET);
+	(void)fd_read_all(STDERR_FILENO, MESSAGE_MAX / 2, &said, NULL);
+	buf_init(&m, MESSAGE_MAX);
+	if (message_add(&m, "status", rc == WAIT ? MESSAGE_WAIT : status) &&
+	    message_add(&m, "said", said) &&
+	    message_add(&m, "origin", origin) && message_add(&m, "key", key) &&
+	    message_add(&m, "vendors", vendors) &&
+	    message_add(&m, "console", k->site.console) &&
+	    message_add(&m, "serving", k->state == STATE_SERVING ? "" : NULL))
+		(void)message_send(fd, &m);
+	message_done(&m);
+	mem_free(said);
+	mem_free(key);
+}
+
+/* Handles a request or a hangup.  A member that is done gets the fd -1. */
+static void
+hear(struct keeper *k, struct member *m)
+{
+	struct buf	 request = { .data = NULL }, vendors;
+	const bool	 is_heard = message_receive(m->fd, &request);
+	const char	*role = message_get(&request, "role");
+	int		 rc;
+
+	if (m->is_joined) {
+		if (m->role >= INSTANCE_RUN)
+			k->is_patient = m->role == INSTANCE_RUN;
+		m->is_joined = false;
+		m->is_leaving = is_heard;
+	} else if (role != NULL && role[0] >= '0' &&
+	    role[0] <= '0' + INSTANCE_GATEWAY) {
+		m->role = (enum instance_role)(role[0] - '0');
+		buf_init(&vendors, MESSAGE_MAX);
+		clear_said();
+		rc = admit(k, m->role, &request, &vendors);
+		reply(k, m->fd, rc, buf_text(&vendors));
+		m->is_joined = rc == 0;
+		buf_done(&vendors);
+	} else
+		m->is_leaving = false;
+	if (!m->is_joined && !m->is_leaving)
+		fd_close(&m->fd);
+	message_done(&request);
+	k->used_at = mono_now();
+}
+
+static void
+accept_member(struct keeper *k)
+{
+	struct ucred	 peer;
+	socklen_t	 len = sizeof(peer);
+	int		 fd = accept4(k->listen_fd, NULL, NULL, SOCK_CLOEXEC);
+
+	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 ||
+	    (peer.uid != geteuid() && peer.uid != 0)) {
+		fd_close(&fd);
+		return;
+	}
+	message_set_timeout(fd, REQUEST_S);
+	k->members[k->count++] = (struct member){ .fd = fd };
+}
+
+/* ---- the lifecycle ------------------------------------------------------- */
+
+static bool
+has_calls(const struct keeper *k)
+{
+	const char	*kinds = k->plan.kinds;
+
+	if (PQstatus(k->site.cli->db) != CONNECTION_OK)
+		PQreset(k->site.cli->db);
+	return db_count(k->site.cli, "SELECT FROM payonce.generation_task "
+	    "WHERE status IN ('RUNNING', 'SUBMITTED') AND kind = ANY "
+	    "($1::text[]) LIMIT 1", 1, &kinds) > 0;
+}
+
+/* A batch or gateway that leaves last waits until PostgreSQL has stopped. */
+static bool
+is_unused(const struct keeper *k)
+{
+	bool	 is_awaited = false;
+
+	for (size_t i = 0; i < k->count; i++) {
+		if (!k->members[i].is_leaving)
+			return false;
+		is_awaited |= k->members[i].role != INSTANCE_RUN;
+	}
+	return is_awaited || mono_diff_ms(mono_now(), k->used_at) > LINGER_MS;
+}
+
+static enum state
+next_state(const struct keeper *k)
+{
+	const struct child	*payonced = &k->site.children[CHILD_SUPERVISOR];
+	const bool		 is_stopped = k->site.is_stopped;
+
+	switch (k->state) {
+	case STATE_DATABASE:
+		return is_stopped || is_unused(k) ? STATE_DOWN : k->state;
+	case STATE_SERVING:
+		if (!is_stopped && count_roles(k, BUYERS) > 0)
+			return k->state;
+		return k->is_patient ? STATE_DRAINING : STATE_STOPPING;
+	case STATE_DRAINING:
+		return !is_stopped && payonced->restarts - k->restarts <
+		    DRAIN_RESTARTS && has_calls(k) ? k->state : STATE_STOPPING;
+	case STATE_STOPPING:
+		return payonced->pid == 0 ? STATE_DATABASE : k->state;
+	default:
+		return k->state;
+	}
+}
+
+static void
+advance(struct keeper *k)
+{
+	enum state	 next;
+
+	while ((next = next_state(k)) != k->state) {
+		if (k->state == STATE_STOPPING)
+			(void)plan_end(&k->plan);
+		enter(k, next);
+	}
+	if (k->has_console)
+		tend_console(k);
+}
+
+/* A leaving member waits for the keys' removal, but not for a long call. */
+static void
+dismiss(struct keeper *k, bool may_close)
+{
+	const bool	 is_settled = k->state == STATE_DATABASE ||
+			    k->state == STATE_SERVING ||
+			    (k->state == STATE_DRAINING && mono_diff_ms(
+			    mono_now(), k->entered_at) > LINGER_MS);
+
+	for (size_t i = k->count; i-- > 0;) {
+		if (may_close && k->members[i].is_leaving && is_settled)
+			fd_close(&k->members[i].fd);
+		if (k->members[i].fd == -1)
+			k->members[i] = k->members[--k->count];
+	}
+}
+
+static void
+turn(struct keeper *k)
+{
+	static struct pollfd	 fds[MEMBERS_MAX + 2];
+	const size_t		 n = k->count;
+
+	for (size_t i = 0; i < n; i++)
+		fds[i] = (struct pollfd){ k->members[i].fd, POLLIN, 0 };
+	fds[n] = (struct pollfd){ k->listen_fd, n < MEMBERS_MAX ? POLLIN : 0,
+	    0 };
+	fds[n + 1] = (struct pollfd){ k->site.signal_fd, POLLIN, 0 };
+	(void)poll(fds, n + 2, TICK_MS);
+	(void)child_wait(&k->site, 0, NULL);
+	/* A command that has ended must not be in the way of the next one. */
+	for (size_t i = 0; i < n; i++)
+		if (fds[i].revents != 0 && k->members[i].is_joined) {
+			hear(k, &k->members[i]);
+			fds[i].revents = 0;
+		}
+	for (size_t i = 0; i < n; i++)
+		if (fds[i].revents != 0)
+			hear(k, &k->members[i]);
+	if (fds[n].revents != 0)
+		accept_member(k);
+	dismiss(k, false);
+	advance(k);
+	dismiss(k, true);
+}
+
+static int
+start_listening(struct keeper *k)
+{
+	struct sockaddr_un	 address = { .sun_family = AF_UNIX };
+
+	(void)snprintf(address.sun_path, sizeof(address.sun_path),
+	    "%s/" MESSAGE_SOCKET, k->site.run_dir);
+	(void)unlink(address.sun_path);
+	k->listen_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (k->listen_fd != -1 && bind(k->listen_fd, (void *)&address,
+	    sizeof(address)) == 0 && listen(k->listen_fd, MEMBERS_MAX) == 0)
+		return 0;
+	cli_fail(k->site.cli, NULL, "%s: %s", address.sun_path,
+	    strerror(errno));
+	return EXIT_CODE_FAILED;
+}
+
+/*
+ * Lets go of the first command's terminal and pipes.  From now on stdout is the
+ * log, and stderr collects the text for the next reply.
+ */
+static int
+detach(const struct site *s)
+{
+	char	 path[SITE_PATH_MAX];
+	int	 fds[] = { open("/dev/null", O_RDONLY), open(directory_path(s,
+		    "log/keeper.log", path), O_WRONLY | O_CREAT | O_APPEND,
+		    0600), memfd_create("said", 0) };
+	int	 rc = 0;
+
+	for (int i = 0; i < 3; i++) {
+		if (rc == 0 && dup2(fds[i], i) == -1) {
+			cli_fail(s->cli, NULL, "cannot open %s", path);
+			rc = EXIT_CODE_FAILED;
+		}
+		if (fds[i] > STDERR_FILENO)
+			fd_close(&fds[i]);
+	}
+	(void)!chdir("/");
+	return rc;
+}
+
+int
+instance_keep(struct cli *cli, const char *state)
+{
+	static struct keeper	 k;
+	struct buf		 farewell;
+	int			 rc;
+
+	(void)signal(SIGPIPE, SIG_IGN);
+	k.site = site_new(cli);
+	k.site.is_real = k.site.is_quiet = true;
+	k.plan.site = &k.site;
+	k.listen_fd = -1;
+	if ((rc = site_open(&k.site, state)) == 0 &&
+	    (rc = plan_end(&k.plan)) == 0 &&
+	    (rc = postgres_start(&k.site)) == 0 &&
+	    (rc = start_listening(&k)) == 0)
+		rc = detach(&k.site);
+	(void)!write(READY_FD, rc == 0 || k.site.is_taken ? "" : "F", 1);
+	(void)close(READY_FD);
+	k.used_at = mono_now();
+	if (rc == 0)
+		enter(&k, STATE_DATABASE);
+	while (rc == 0 && k.state != STATE_DOWN)
+		turn(&k);
+	fd_close(&k.listen_fd);
+	site_close(&k.site);
+	/* Members can tell this end from a kill. */
+	buf_init(&farewell, MESSAGE_MAX);
+	(void)message_add(&farewell, "status", "0");
+	for (size_t i = 0; i < k.count; i++)
+		if (k.members[i].is_joined)
+			(void)message_send(k.members[i].fd, &farewell);
+	buf_done(&farewell);
+	return rc;
+}

@@ -1,0 +1,44 @@
+/*
+ * message.h - what a command and the keeper say to each other.
+ *
+ * A message is a list of "name=value" strings, each ended by a NUL.  On the
+ * socket its length comes first.  A command sends
+ *
+ *   version, role     always; a request without a role leaves
+ *   provider, model, concurrency, estimate     its options
+ *   key, settings, decision     the texts of its files and of its answer
+ *   vendor            for each key: name, key and base URL, separated by 0x1f
+ *   env               for each variable of its environment
+ *
+ * and the reply has
+ *
+ *   status            an exit code, or "wait": ask again
+ *   said              text for the command's stderr
+ *   origin, key, vendors, console, serving     as in struct instance
+ */
+#ifndef PAYONCE_INSTANCE_MESSAGE_H
+#define PAYONCE_INSTANCE_MESSAGE_H
+
+#include <stdbool.h>
+
+#include "common/buf.h"
+
+#define MESSAGE_SOCKET	"instance.sock"		/* in run/ */
+#define MESSAGE_MAX	(8u << 20)
+#define MESSAGE_WAIT	"wait"
+#define VENDORS_NONE	"the environment has no vendor's key that can be " \
+			"served; set OPENAI_API_KEY, ANTHROPIC_API_KEY, ..."
+
+/* Adds nothing if value is NULL.  False without memory. */
+bool	 message_add(struct buf *, const char *name, const char *value);
+/* The first value of that name after the value `after`, or from the start. */
+char	*message_next(const struct buf *, const char *name, const char *after);
+const char	*message_get(const struct buf *, const char *name);
+/* Both are false if the peer is gone, or the socket's timeout has passed. */
+bool	 message_send(int fd, const struct buf *);
+bool	 message_receive(int fd, struct buf *ret);
+void	 message_set_timeout(int fd, int seconds);
+/* buf_done() that first erases the keys. */
+void	 message_done(struct buf *);
+
+#endif

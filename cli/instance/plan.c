@@ -1,0 +1,429 @@
+/*
+ * plan.c - writes the instance's payonce.conf, and stores and removes its keys.
+ *
+ * The file has the user's settings first, so that errors have the line numbers
+ * of the user's file.  Each provider file that uses a given key gets a kind of
+ * the same name.
+ */
+#include "cli/instance/plan.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "cli/instance/message.h"
+#include "common/conf/conf.h"
+#include "common/fdutil.h"
+#include "common/mem.h"
+#include "common/process/exitcodes.h"
+#include "common/server/service.h"
+#include "common/text.h"
+
+/* A run is as parallel as its program.  Workers start on demand. */
+enum { RUNS_CONCURRENCY = 256, CONF_MAX = 1 << 20 };
+
+static char	**keeper_environment;
+
+static int
+put_head(const struct plan *p, struct buf *text)
+{
+	return p->settings != NULL && buf_printf(text, "%s\n", p->settings) !=
+	    0 ? EXIT_CODE_FAILED : site_put_conf(p->site, text);
+}
+
+/* Errors are printed unless next is NULL. */
+static int
+write_and_load(const struct plan *p, const struct buf *text, const char *next,
+    struct conf **ret)
+{
+	char	*error = NULL, *old = directory_read(p->site, "payonce.conf");
+	int	 rc = text_is_same(old, buf_text(text)) ? 0 :
+		    directory_write(p->site, "payonce.conf", buf_text(text));
+
+	conf_free(ret);
+	if (rc == 0 && conf_load(p->site->conf, ret, &error) != 0) {
+		if (next != NULL)
+			cli_fail(p->site->cli, next, "the configuration cannot "
+			    "be used:\n%s", error != NULL ? error : "");
+		rc = EXIT_CODE_FAILED;
+	}
+	mem_free(error);
+	mem_free(old);
+	return rc;
+}
+
+static int
+put_kind(const struct plan *p, const char *name, struct buf *text)
+{
+	const bool	 is_named = p->provider == NULL ||
+			    strcmp(name, p->provider) == 0;
+	const char	*model = is_named ? message_get(&p->request, "model") :
+			    NULL;
+	const char	*estimate = is_named ? message_get(&p->request,
+			    "estimate") : NULL;
+	const char	*concurrency = message_get(&p->request, "concurrency");
+	char		 usual[16];
+	struct example	 e;
+
+	if (conf_find_kind(p->conf, name) != NULL)
+		return 0;
+	example_read(p->conf, name, &e);
+	if (p->provider == NULL && provider_concurrency(conf_find_provider(
+	    p->conf, name)->provider) == 0)
+		e.concurrency = RUNS_CONCURRENCY;
+	(void)snprintf(usual, sizeof(usual), "%d", e.concurrency);
+	if (model == NULL && e.has_model)
+		model = e.model;
+	if (model == NULL && is_named && p->is_batch) {
+		cli_fail(p->site->cli, NULL, "%s needs --model", name);
+		return EXIT_CODE_USAGE;
+	}
+	return buf_printf(text, "kind %s { provider = %s  model = '%s'%s%s%s  "
+	    "models = {'*'}  concurrency = %s }\n", name, name, model != NULL ?
+	    model : "MODEL", e.more, estimate != NULL ? "  estimate = " : "",
+	    estimate != NULL ? estimate : "", concurrency != NULL ?
+	    concurrency : usual) == 0 ? 0 : EXIT_CODE_FAILED;
+}
+
+/* Azure's APIs share an endpoint, but some go on from /openai to /openai/v1. */
+static const char *
+rest_of_base(const struct desc_item *shipped, const char *base)
+{
+	const char	*last = strrchr(base, '/');
+	const char	*path = shipped != NULL && shipped->nvalues > 0 ?
+			    strstr(shipped->values[0], "://") : NULL;
+
+	if (path == NULL || strstr(path, "{var:") == NULL ||
+	    (path = strchr(path + 3, '/')) == NULL ||
+	    strncmp(path, last, strlen(last)) != 0 || path[strlen(last)] != '/')
+		return "";
+	return path + strlen(last);
+}
+
+/*
+ * A key belongs to the base URL beside it, and must not go to the vendor whose
+ * variable it only borrows.  The user's settings take precedence.
+ */
+static int
+put_vendor(const struct plan *p, const struct vendor *v, struct buf *text)
+{
+	const struct desc_item	*base;
+	const char		*api;
+	size_t			 at = 0;
+	int			 rc = 0;
+
+	while (rc == 0 && (api = vendor_next_api(p, v, &at)) != NULL) {
+		base = desc_find(conf_find_provider(p->conf, api)->desc,
+		    "base");
+		if (v->base[0] != '\0' && (base == NULL ||
+		    !text_is_same(base->file, p->site->conf)) && buf_printf(
+		    text, "provider %s { base = '%s%s' }\n", api, v->base,
+		    rest_of_base(base, v->base)) != 0)
+			return EXIT_CODE_FAILED;
+		rc = put_kind(p, api, text);
+	}
+	return rc;
+}
+
+static const struct vendor *
+find_vendor(const struct plan *p, const char *name)
+{
+	for (size_t i = 0; i < p->nvendors; i++)
+		if (strcmp(p->vendors[i].name, name) == 0)
+			return &p->vendors[i];
+	return NULL;
+}
+
+/* Moves the vendor into the plan. */
+static int
+store_key(struct plan *p, struct vendor *v)
+{
+	if (p->nvendors == SDKS ||
+	    fd_replace_file(p->conf->secrets_dir, v->name, v->key) != 0) {
+		cli_fail(p->site->cli, NULL, "%s/%s: %s", p->conf->secrets_dir,
+		    v->name, strerror(errno));
+		return EXIT_CODE_FAILED;
+	}
+	mem_free_secret(v->key, strlen(v->key));
+	v->key = NULL;
+	p->vendors[p->nvendors++] = *v;
+	v->base = NULL;
+	return 0;
+}
+
+/* The instance must not wait for tasks that it cannot poll. */
+static void
+list_kinds(struct plan *p, const struct conf *conf)
+{
+	const struct conf_provider	*api;
+	struct buf			 list;
+
+	buf_init(&list, CONF_MAX);
+	(void)buf_puts(&list, "{\"\"");
+	for (const struct conf_kind *k = conf->kinds;
+	    k < conf->kinds + conf->nkinds; k++) {
+		api = k->provider != NULL ? conf_find_provider(conf,
+		    k->provider) : NULL;
+		if (api != NULL && find_vendor(p,
+		    provider_secret_name(api->provider)) != NULL)
+			(void)buf_printf(&list, ",\"%s\"", k->name);
+	}
+	(void)buf_putc(&list, '}');
+	mem_free(p->kinds);
+	p->kinds = buf_steal(&list, NULL);
+}
+
+static void
+announce(const struct plan *p, const struct conf *conf)
+{
+	const struct conf_kind	*kind = p->provider != NULL ?
+				    conf_find_kind(conf, p->provider) : NULL;
+
+	if (kind == NULL)
+		return;
+	(void)fprintf(stderr, "REAL MONEY at %s, model %s, concurrency %d\n"
+	    "state   %s\n", kind->name, kind->model != NULL ? kind->model :
+	    "per task", kind->concurrency, p->site->dir);
+	if (p->vendors[0].base[0] != '\0')
+		(void)fprintf(stderr, "server  %s\n", desc_find(
+		    conf_find_provider(conf, p->provider)->desc,
+		    "base")->values[0]);
+	if (kind->resend_by != NULL)
+		(void)fprintf(stderr, "unknown outcomes are bought again below "
+		    "%s, for at most %s a day\n", kind->resend_below,
+		    kind->resend_per_day);
+}
+
+/*
+ * Appends the request's new vendors to text, which becomes payonce.conf.  The
+ * settings are saved before any key, so that plan_end() knows its provider.
+ */
+static int
+add_vendors(struct plan *p, const struct buf *request, struct buf *text,
+    struct buf *ret_vendors)
+{
+	static struct vendor	 list[SDKS];
+	const bool		 is_given = message_get(request, "settings") !=
+				    NULL;
+	struct conf		*conf = NULL;
+	size_t			 count, i;
+	int			 rc = vendors_read(p, request, list, &count);
+
+	if (rc == 0 && !is_given && (rc = settings_check(p, list, count)) == 0)
+		settings_announce(p);
+	if (rc == 0)
+		vendors_hide(list, count);
+	for (i = 0; rc == 0 && i < count; i++) {
+		(void)buf_printf(ret_vendors, "%s%s", i > 0 ? " " : "",
+		    list[i].name);
+		if (find_vendor(p, list[i].name) == NULL)
+			rc = put_vendor(p, &list[i], text);
+	}
+	if (rc == 0)
+		rc = write_and_load(p, text, "correct the options, or the file "
+		    "given to --settings", &conf);
+	if (rc == 0 && is_given)
+		rc = settings_save(p, list, count);
+	for (i = 0; i < count; i++) {
+		if (rc == 0 && find_vendor(p, list[i].name) == NULL)
+			rc = store_key(p, &list[i]);
+		vendor_done(&list[i]);
+	}
+	if (rc == 0) {
+		list_kinds(p, conf);
+		announce(p, conf);
+	}
+	conf_free(&conf);
+	return rc;
+}
+
+/* One in the user's settings takes precedence. */
+static int
+put_decision(const struct plan *p, struct buf *text)
+{
+	const char	*answer = message_get(&p->request, "decision");
+	char		*decision;
+	int		 rc = answer != NULL ? directory_write(p->site,
+			    "decision.conf", answer) : 0;
+
+	if (rc != 0 || p->conf->has_resend ||
+	    (decision = directory_read(p->site, "decision.conf")) == NULL)
+		return rc;
+	if (p->provider == NULL && strstr(decision, "unknown {") != NULL)
+		cli_fail(p->site->cli, NULL, "using the remembered decision in "
+		    "%s/decision.conf: unknown { }", p->site->dir);
+	rc = buf_printf(text, "%s\n", decision) == 0 ? 0 : EXIT_CODE_FAILED;
+	mem_free(decision);
+	return rc;
+}
+
+/* Without an account, any local user could spend through the gateway. */
+static int
+put_gateway(const struct plan *p, struct buf *text)
+{
+	struct site	*s = p->site;
+	char		 path[SITE_PATH_MAX], password[PASSWORD_LEN + 1];
+	char		 key[ACCOUNT_KEY_MAX];
+
+	if (access(directory_path(s, "gateway.key", path), F_OK) != 0 &&
+	    (accounts_add(s->cli, p->conf->secrets_dir, "gateway", "you", false,
+	    password, key) != 0 || directory_write(s, "gateway.key", key) != 0))
+		return EXIT_CODE_FAILED;
+	if (p->is_batch)
+		return 0;
+	if (s->gateway_port == 0)
+		s->gateway_port = site_find_port(GATEWAY_PORT);
+	return buf_printf(text, "gateway { listen = \"127.0.0.1:%d\" }\n",
+	    s->gateway_port) == 0 ? 0 : EXIT_CODE_FAILED;
+}
+
+/* libpq's variables could lead payonced to another database. */
+static int
+adopt_environment(struct plan *p)
+{
+	char	*variable = NULL;
+	size_t	 n = 0;
+
+	while ((variable = message_next(&p->request, "env", variable)) != NULL)
+		n++;
+	if ((p->environment = mem_array(n + 1, sizeof(char *))) == NULL)
+		return EXIT_CODE_FAILED;
+	for (n = 0; (variable = message_next(&p->request, "env", variable)) !=
+	    NULL;)
+		if (strncmp(variable, "PG", 2) != 0 && (p->site->user == NULL ||
+		    strncmp(variable, "HOME=", 5) != 0))
+			p->environment[n++] = variable;
+	keeper_environment = environ;
+	environ = p->environment;
+	return 0;
+}
+
+int
+plan_begin(struct plan *p, struct buf *request, bool is_batch,
+    struct buf *ret_vendors)
+{
+	const char	*settings = message_get(request, "settings");
+	struct buf	 text;
+	int		 rc;
+
+	p->request = *request;
+	buf_init(request, MESSAGE_MAX);
+	p->provider = message_get(&p->request, "provider");
+	p->is_batch = is_batch;
+	p->settings = settings != NULL ? mem_strdup(settings) :
+	    directory_read(p->site, "settings.conf");
+	buf_init(&text, CONF_MAX);
+	if ((rc = adopt_environment(p)) == 0 &&
+	    (rc = put_head(p, &text)) == 0 &&
+	    (rc = write_and_load(p, &text, settings != NULL ? "correct the "
+	    "file given to --settings" : "correct settings.conf in that "
+	    "directory, or give --settings FILE", &p->conf)) == 0 &&
+	    (rc = put_gateway(p, &text)) == 0 &&
+	    (rc = put_decision(p, &text)) == 0)
+		rc = add_vendors(p, &p->request, &text, ret_vendors);
+	buf_done(&text);
+	return rc;
+}
+
+static bool
+differs(const struct plan *p, const struct buf *request, const char *name)
+{
+	return !text_is_same(message_get(request, name),
+	    message_get(&p->request, name));
+}
+
+/* Among simultaneous runs, the first sets --concurrency and --estimate. */
+const char *
+plan_conflict(const struct plan *p, const struct buf *request, bool is_alone)
+{
+	static struct vendor	 list[SDKS];
+	const char		*settings = message_get(request, "settings");
+	const char		*conflict = NULL;
+	const struct vendor	*known;
+	size_t			 count;
+
+	if (p->provider != NULL || message_get(request, "provider") != NULL)
+		return "for another purpose";
+	if ((settings != NULL && !text_is_same(settings, p->settings != NULL ?
+	    p->settings : "")) || (is_alone && (differs(p, request,
+	    "concurrency") || differs(p, request, "estimate"))))
+		return "with other settings";
+	/* plan_extend() reports a bad key. */
+	(void)vendors_read(p, request, list, &count);
+	for (struct vendor *v = list; v < list + count; v++) {
+		if ((known = find_vendor(p, v->name)) != NULL &&
+		    (strcmp(known->digest, v->digest) != 0 ||
+		    !text_is_same(known->base, v->base)))
+			conflict = "with a different key or base URL";
+		vendor_done(v);
+	}
+	return conflict;
+}
+
+int
+plan_extend(struct plan *p, const struct buf *request, struct buf *ret_vendors,
+    bool *ret_is_new)
+{
+	const size_t	 before = p->nvendors;
+	char		*old = directory_read(p->site, "payonce.conf");
+	struct buf	 text;
+	int		 rc = EXIT_CODE_FAILED;
+
+	buf_init(&text, CONF_MAX);
+	if (p->settings == NULL)
+		p->settings = mem_strdup("");
+	if (old == NULL || buf_puts(&text, old) != 0 || p->settings == NULL)
+		cli_fail(p->site->cli, NULL, "%s cannot be read",
+		    p->site->conf);
+	else if ((rc = add_vendors(p, request, &text, ret_vendors)) != 0 &&
+	    p->nvendors == before)
+		(void)directory_write(p->site, "payonce.conf", old);
+	*ret_is_new = p->nvendors > before;
+	buf_done(&text);
+	mem_free(old);
+	return rc;
+}
+
+static void
+forget(struct plan *p)
+{
+	if (p->environment != NULL)
+		environ = keeper_environment;
+	for (size_t i = 0; i < p->nvendors; i++)
+		vendor_done(&p->vendors[i]);
+	message_done(&p->request);
+	conf_free(&p->conf);
+	mem_free(p->environment);
+	mem_free(p->settings);
+	mem_free(p->kinds);
+	*p = (struct plan){ .site = p->site };
+}
+
+/* Settings that no longer load must not keep the user from the database. */
+int
+plan_end(struct plan *p)
+{
+	struct buf	 text;
+	int		 rc;
+
+	if (p->conf != NULL)
+		vendors_remove_keys(p->site, p->conf);
+	forget(p);
+	buf_init(&text, CONF_MAX);
+	p->settings = directory_read(p->site, "settings.conf");
+	if ((rc = put_head(p, &text)) != 0 ||
+	    (rc = write_and_load(p, &text, NULL, &p->conf)) != 0) {
+		forget(p);
+		buf_reset(&text);
+		if ((rc = put_head(p, &text)) == 0)
+			rc = write_and_load(p, &text, "install payonce again",
+			    &p->conf);
+	}
+	if (rc == 0)
+		vendors_remove_keys(p->site, p->conf);
+	forget(p);
+	buf_done(&text);
+	return rc;
+}

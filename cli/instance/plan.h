@@ -1,0 +1,77 @@
+/*
+ * plan.h - what the instance serves: its settings, vendors, kinds and keys.
+ */
+#ifndef PAYONCE_INSTANCE_PLAN_H
+#define PAYONCE_INSTANCE_PLAN_H
+
+#include "cli/instance/site.h"
+#include "cli/run/sdks.h"
+#include "common/buf.h"
+#include "common/sha256.h"
+
+struct conf;
+
+struct vendor {
+	char	 name[64];		/* of its key file */
+	char	 provider[64];		/* one that uses the key */
+	char	 digest[SHA256_TEXT];	/* of the name and the key */
+	char	*key;			/* NULL once it is stored */
+	char	*base;			/* beside the key; "": none */
+};
+
+/* The first command that brings keys sets it up; later ones add vendors. */
+struct plan {
+	struct site	*site;
+	struct buf	 request;	/* the first command's */
+	char		**environment;	/* points into request */
+	const char	*provider;	/* as does this; NULL: all vendors */
+	bool		 is_batch;
+	char		*settings;	/* the text, or NULL */
+	struct conf	*conf;		/* with the settings, without vendors */
+	struct vendor	 vendors[SDKS];
+	size_t		 nvendors;
+	char		*kinds;		/* those with a key, as an SQL array */
+};
+
+/* Unless noted, an int is 0, or an exit code after saying what is wrong. */
+
+/* plan.c */
+
+/* Takes the request, writes payonce.conf and stores the keys. */
+int	 plan_begin(struct plan *, struct buf *request, bool is_batch,
+	    struct buf *ret_vendors);
+/* Why this request cannot share the plan, or NULL. */
+const char	*plan_conflict(const struct plan *, const struct buf *request,
+		    bool is_alone);
+/* Adds the request's vendors; *ret_is_new if payonced must reload. */
+int	 plan_extend(struct plan *, const struct buf *request,
+	    struct buf *ret_vendors, bool *ret_is_new);
+/* Removes all keys, stale ones too, and writes a payonce.conf without them. */
+int	 plan_end(struct plan *);
+
+/* vendors.c */
+
+/* The vendors of a request that the plan can serve; ret has room for SDKS. */
+int	 vendors_read(const struct plan *, const struct buf *request,
+	    struct vendor *ret, size_t *ret_count);
+/* Iterates over a vendor's APIs; *at starts at 0, and NULL ends the list. */
+const char	*vendor_next_api(const struct plan *, const struct vendor *,
+		    size_t *at);
+void	 vendor_done(struct vendor *);
+/* Takes the keys out of the environment that payonced inherits. */
+void	 vendors_hide(const struct vendor *, size_t count);
+/* Removes the key file of each provider. */
+void	 vendors_remove_keys(const struct site *, const struct conf *);
+
+/* settings.c */
+
+/* Refuses a remembered address that these vendors' keys are not meant for. */
+int	 settings_check(const struct plan *, const struct vendor *,
+	    size_t count);
+/* Remembers the settings, and that they were given with these keys. */
+int	 settings_save(const struct plan *, const struct vendor *,
+	    size_t count);
+/* Names the remembered settings that apply. */
+void	 settings_announce(const struct plan *);
+
+#endif

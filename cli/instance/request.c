@@ -1,0 +1,172 @@
+/*
+ * request.c - collects a command's options, files and keys for the keeper.
+ *
+ * The command reads the files itself, because root's keeper runs as another
+ * user.
+ */
+#include "cli/instance/request.h"
+
+#include <sys/mman.h>
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "cli/instance/message.h"
+#include "cli/instance/site.h"
+#include "cli/run/sdks.h"
+#include "common/conf/conf.h"
+#include "common/decode.h"
+#include "common/err.h"
+#include "common/fdutil.h"
+#include "common/mem.h"
+#include "common/num.h"
+#include "common/process/exitcodes.h"
+
+enum { FILE_MAX = 1 << 19 };
+
+static int
+check_options(const struct cli *cli, const struct instance *o)
+{
+	int64_t	 n;
+
+	if (o->concurrency != NULL &&
+	    !opts_i64(cli, "--concurrency", o->concurrency, 1, &n))
+		return EXIT_CODE_USAGE;
+	if (o->estimate != NULL && num_decimal_check(o->estimate) != 0)
+		return cli_usage(cli, "--estimate takes an amount such as "
+		    "0.03");
+	if (o->model != NULL && strpbrk(o->model, "'\\\n") != NULL)
+		return cli_usage(cli, "--model has a quote or backslash");
+	return 0;
+}
+
+static bool
+add_file(const struct cli *cli, struct buf *m, const char *name,
+    const char *path)
+{
+	char	 error[DECODE_ERROR_MAX], *text = NULL;
+	size_t	 len = 0;
+	bool	 is_added = false;
+	int	 rc;
+
+	if (path == NULL)
+		return true;
+	if ((rc = fd_read_file(path, FILE_MAX, &text, &len)) == 0 &&
+	    decode_text(&text, &len, error) == 0)
+		is_added = message_add(m, name, text);
+	else
+		cli_fail(cli, NULL, "%s: %s", path, rc != 0 ? po_strerrno(rc) :
+		    error);
+	mem_free_secret(text, len);
+	return is_added;
+}
+
+/* Each state directory is asked once. */
+static bool
+add_decision(const struct instance *o, struct buf *m)
+{
+	const char	*settings = message_get(m, "settings");
+	char		 path[SITE_PATH_MAX], *decision;
+	bool		 is_added;
+
+	(void)snprintf(path, sizeof(path), "%s/decision.conf", o->state);
+	if (o->asks_nothing || o->role == INSTANCE_RUN ||
+	    isatty(STDIN_FILENO) != 1 || access(path, F_OK) == 0 ||
+	    (settings != NULL && strstr(settings, "unknown {") != NULL))
+		return true;
+	decision = input_offer_decision();
+	is_added = message_add(m, "decision", decision != NULL ? decision :
+	    "# no standing decision\n");
+	mem_free(decision);
+	return is_added;
+}
+
+/* Without a text, the remembered settings apply.  The keeper reports errors. */
+struct conf *
+instance_load_conf(const struct instance *o, const char *settings)
+{
+	struct conf	*conf = NULL;
+	struct buf	 text;
+	char		*providers = place_providers(), *old = NULL;
+	char		 path[SITE_PATH_MAX], *error = NULL;
+	int		 fd = memfd_create("payonce.conf", MFD_CLOEXEC);
+
+	(void)snprintf(path, sizeof(path), "%s/settings.conf", o->state);
+	if (settings == NULL && fd_read_file(path, FILE_MAX, &old, NULL) == 0)
+		settings = old;
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	buf_init(&text, MESSAGE_MAX);
+	if (providers != NULL && buf_printf(&text, "%s\ndatabase = none\n",
+	    settings != NULL ? settings : "") == 0 &&
+	    site_put_providers(providers, &text) == 0 &&
+	    fd_write_all(fd, buf_head(&text), buf_left(&text)) == 0)
+		(void)conf_load(path, &conf, &error);
+	buf_done(&text);
+	fd_close(&fd);
+	mem_free(error);
+	mem_free(old);
+	mem_free(providers);
+	return conf;
+}
+
+/* A URL that is not plain is left as it is, for the keeper to refuse. */
+static bool
+add_vendor(struct buf *m, const struct sdk *s, const char *key)
+{
+	const char	*variable = sdk_variable(s->urls);
+	const char	*url = variable != NULL ? getenv(variable) : "";
+	const char	*path = variable != NULL ? s->path : "";
+	size_t		 len = strlen(url);
+
+	while (len > 1 && url[len - 1] == '/')
+		len--;
+	if (len >= strlen(path) &&
+	    strncmp(url + len - strlen(path), path, strlen(path)) == 0)
+		len -= strlen(path);
+	return buf_printf(m, "vendor=%s\x1f%s\x1f%.*s%s", s->vendor, key,
+	    (int)len, url, path) == 0 && buf_putc(m, '\0') == 0;
+}
+
+/* The settings may refer to variables, as ${NAME}. */
+static bool
+add_environment(struct buf *m)
+{
+	const char	*key;
+	bool		 is_added = true;
+
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
+		if ((key = sdk_variable(s->keys)) != NULL)
+			is_added &= add_vendor(m, s, getenv(key));
+	for (char **v = environ; *v != NULL; v++)
+		is_added &= message_add(m, "env", *v);
+	return is_added;
+}
+
+int
+request_make(const struct cli *cli, const struct instance *o, struct buf *ret)
+{
+	const char	 role[] = { (char)('0' + o->role), '\0' };
+	const int	 rc = check_options(cli, o);
+
+	if (rc != 0)
+		return rc;
+	if (!message_add(ret, "version", PACKAGE_VERSION) ||
+	    !message_add(ret, "role", role))
+		return EXIT_CODE_FAILED;
+	if (o->role < INSTANCE_RUN)
+		return 0;
+	if (!message_add(ret, "provider", o->provider) ||
+	    !message_add(ret, "model", o->model) ||
+	    !message_add(ret, "concurrency", o->concurrency) ||
+	    !message_add(ret, "estimate", o->estimate) ||
+	    !add_file(cli, ret, "key", o->key_file) ||
+	    !add_file(cli, ret, "settings", o->settings) ||
+	    !add_environment(ret) || !add_decision(o, ret))
+		return EXIT_CODE_FAILED;
+	if (o->provider != NULL || message_get(ret, "vendor") != NULL)
+		return 0;
+	cli_fail(cli, NULL, VENDORS_NONE);
+	return EXIT_CODE_FAILED;
+}

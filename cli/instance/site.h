@@ -1,0 +1,153 @@
+/*
+ * site.h - a state directory, and the processes that work in it.  The private
+ * instance and the sandbox are both built on it.
+ *
+ *   sandbox.lock      locked by the one process that manages the directory
+ *   real-money        present unless it is a sandbox
+ *   payonce.conf      written at each start
+ *   pg/               the PostgreSQL cluster
+ *   pg.bin            the directory of the server that last ran it
+ *   run/              sockets, and payonced's pid file
+ *   state/            receipts and artifacts
+ *   secrets/          keys and accounts
+ *   log/              one file for each program
+ */
+#ifndef PAYONCE_INSTANCE_SITE_H
+#define PAYONCE_INSTANCE_SITE_H
+
+#include <sys/types.h>
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cli/instance/place.h"
+#include "common/mono.h"
+
+struct buf;
+struct cli;
+
+#define SITE_LOCK	"sandbox.lock"
+#define SITE_MARKER	"real-money"
+#define SITE_PATH_MAX	(PATH_MAX + 64)
+/* Longer than the default stop_timeout: a paid request may be in flight. */
+#define SITE_STOP_MS	150000
+
+enum { GATEWAY_PORT = 8790, CONSOLE_PORT = 8791 };
+
+/* They stop in the reverse order. */
+enum child_index {
+	CHILD_POSTGRES,
+	CHILD_MOCK,
+	CHILD_CONSOLE,
+	CHILD_SUPERVISOR,
+	CHILD_MAX
+};
+
+struct child {
+	const char	*name;		/* for people, and its log file */
+	int		 stop_signal;
+	char		*command;	/* owned; its words, one a line */
+	pid_t		 pid;		/* 0: does not run */
+	struct mono	 started_at;
+	struct mono	 start_at;	/* when it starts again; unset: not */
+	struct mono	 kill_at;	/* set while it is stopping */
+	int		 backoff_ms;
+	unsigned int	 restarts;
+};
+
+struct site {
+	struct cli	*cli;
+	bool		 is_real;	/* not a sandbox */
+	bool		 is_quiet;
+	bool		 is_taken;	/* another process has the lock */
+	bool		 is_stopped;	/* SIGINT, SIGTERM or SIGHUP came */
+	char		*dir;		/* absolute */
+	char		*alias;		/* has a short link to dir; or NULL */
+	char		*run_dir;	/* fits a socket's address */
+	char		*conf;		/* DIR/payonce.conf */
+	char		*conninfo;
+	char		*user;		/* what root became, or NULL */
+	char		*console;	/* the URL that logs in */
+	int		 console_port;
+	int		 gateway_port;
+	int		 lock_fd;
+	int		 alias_fd;
+	int		 signal_fd;
+	struct place	 place;
+	struct child	 children[CHILD_MAX];
+};
+
+/* Unless noted, an int is 0, or an exit code after saying what is wrong. */
+
+/* site.c */
+
+struct site site_new(struct cli *);
+/* Takes the directory, gives up root, and finds the programs. */
+int	 site_open(struct site *, const char *dir);
+/* Stops all processes. */
+void	 site_close(struct site *);
+/* Appends the keys of payonce.conf that name the database and the paths. */
+int	 site_put_conf(const struct site *, struct buf *);
+/* Only the key that names the provider files. */
+int	 site_put_providers(const char *directory, struct buf *);
+/* Reserves the usual port on loopback, or another one, until we exit. */
+int	 site_find_port(int usual);
+/* Sets console and console_port, with a new password. */
+int	 site_add_console(struct site *);
+/* Whether the payonced of a killed predecessor still runs. */
+bool	 site_has_former(const struct site *);
+int	 site_start_supervisor(struct site *);
+
+/* directory.c */
+
+/* Refuses a directory of another user.  One that does not exist passes. */
+int	 directory_check_owner(const struct cli *, const char *dir);
+int	 directory_take(struct site *, const char *dir);
+void	 directory_release(struct site *);
+/* Returns ret, with the path of a file in the directory. */
+char	*directory_path(const struct site *, const char *name,
+	    char ret[SITE_PATH_MAX]);
+/* A file's text, to be freed; NULL if it cannot be read. */
+char	*directory_read(const struct site *, const char *name);
+int	 directory_write(const struct site *, const char *name,
+	    const char *text);
+
+/* postgres.c */
+
+/* Creates, starts and migrates the database, and connects cli->db. */
+int	 postgres_start(struct site *);
+/* Reconnects cli->db if the server has been restarted. */
+int	 postgres_await(struct site *);
+
+/* child.c */
+
+int	 child_signals(struct site *);	/* blocks them, opens signal_fd */
+/*
+ * A command is the program and its words, one a line; both functions take it,
+ * and NULL for "no memory".  child_run() waits for the end: its wait status,
+ * or -1.  A started child is restarted whenever it ends, until child_stop().
+ */
+int	 child_start(struct site *, enum child_index, char *command);
+int	 child_run(const struct site *, const char *log_name, char *command);
+/* Waits until is_ready(), through at most this many restarts. */
+int	 child_await(struct site *, enum child_index, unsigned int restarts,
+	    bool (*is_ready)(struct site *));
+/*
+ * child_wait() sleeps at most timeout_ms, reaps, and starts again what is
+ * due.  False: is_stopped.  Unless other is NULL, it gets the pid and the wait
+ * status of a child that is not in the table (the demo).
+ */
+struct child_end {
+	pid_t	pid;		/* 0: none */
+	int	status;
+};
+bool	 child_wait(struct site *, int timeout_ms, struct child_end *other);
+/* Asks it to stop.  child_wait() clears its pid when it has. */
+void	 child_stop(struct site *, enum child_index);
+void	 child_stop_all(struct site *);
+/* Reports a program's failure, with the end of its log. */
+int	 child_fail(const struct site *, const char *log_name,
+	    const char *what);
+
+#endif

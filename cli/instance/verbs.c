@@ -1,0 +1,274 @@
+/*
+ * verbs.c - how other verbs, the console and the gateway use an instance.
+ */
+#include <sys/signalfd.h>
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "cli/instance/instance.h"
+#include "cli/instance/message.h"
+#include "cli/instance/site.h"
+#include "common/conf/conf.h"
+#include "common/fdutil.h"
+#include "common/mem.h"
+#include "common/process/exitcodes.h"
+
+/* The one that this process's verb uses. */
+static struct instance	 visited;
+
+static bool
+has_file(const char *state, const char *name)
+{
+	char	 path[SITE_PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", state, name);
+	return access(path, F_OK) == 0;
+}
+
+static bool
+has_word(int argc, char **argv, const char *word)
+{
+	while (argc-- > 0)
+		if (strcmp(argv[argc], word) == 0 || (strncmp(argv[argc], word,
+		    strlen(word)) == 0 && argv[argc][strlen(word)] == '='))
+			return true;
+	return false;
+}
+
+bool
+instance_is_shadowed(void)
+{
+	const char	*path = getenv("PAYONCE_CONF");
+
+	return (path != NULL && path[0] != '\0') ||
+	    access(conf_default_path(NULL), F_OK) == 0;
+}
+
+static int
+visit(struct cli *cli, enum instance_role role)
+{
+	int	 rc;
+
+	cli->locate = NULL;
+	if ((rc = directory_check_owner(cli, visited.state)) != 0)
+		return rc;
+	if (!has_file(visited.state, SITE_MARKER)) {
+		cli_fail(cli, "a batch prints its directory at its start; a "
+		    "sandbox takes -c DIR/payonce.conf", "%s is not the state "
+		    "directory of a command with --real-money", visited.state);
+		return EXIT_CODE_FAILED;
+	}
+	if ((rc = instance_join(cli, &visited, role)) == 0)
+		cli->conf_path = visited.conf;
+	return rc;
+}
+
+static int
+locate(struct cli *cli)
+{
+	return visit(cli, INSTANCE_VERB);
+}
+
+/* Verbs that order tasks are missing: the next run would buy them unasked. */
+static bool
+may_visit(const struct verb *verb)
+{
+	static const char *const names[] = { "budget", "cancel", "catalog",
+	    "console", "cost", "hold", "list", "metrics", "parked", "purge",
+	    "reconcile", "release", "resolve", "retry", "show", "status",
+	    "trace", "watch" };
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		if (strcmp(verb->name, names[i]) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * The directory of a configuration, if it is an instance's.  One of an earlier
+ * release cannot be joined while it runs, and payonced's own children must not
+ * keep theirs alive.
+ */
+static void
+follow_conf(const struct cli *cli, int argc, char **argv)
+{
+	char	*dir = visited.default_state;
+
+	if (realpath(conf_default_path(cli->conf_path), dir) == NULL ||
+	    strcmp(strrchr(dir, '/'), "/payonce.conf") != 0)
+		return;
+	*strrchr(dir, '/') = '\0';
+	if (has_file(dir, SITE_MARKER) && !has_word(argc, argv, "--expired") &&
+	    !has_word(argc, argv, "--search") &&
+	    !has_word(argc, argv, "--service") && (!instance_is_running(dir) ||
+	    has_file(dir, "run/" MESSAGE_SOCKET)))
+		visited.state = dir;
+}
+
+int
+instance_offer(struct cli *cli, const char *state, int argc, char **argv)
+{
+	char	*quoted;
+
+	if (!may_visit(cli->verb) && state != NULL) {
+		(void)cli_usage(cli, "--state cannot stand before this verb");
+		return -1;
+	}
+	if (!may_visit(cli->verb) || has_word(argc, argv, "--real-money") ||
+	    (argc = opts_take_repeated(cli, argc, argv, "state", &state,
+	    1)) < 0)
+		return argc;
+	if (state != NULL &&
+	    (cli->conf_path != NULL || cli->conninfo != NULL)) {
+		(void)cli_usage(cli, "--state names a database; leave out -c "
+		    "and -d");
+		return -1;
+	}
+	if ((visited.state = state) != NULL) {
+		if ((quoted = words_quote(state)) != NULL)
+			cli->command = mem_printf("payonce --state %s", quoted);
+		mem_free(quoted);
+	} else if (cli->conninfo != NULL)
+		return argc;
+	else if (cli->conf_path != NULL || instance_is_shadowed()) {
+		follow_conf(cli, argc, argv);
+		if (visited.state != NULL)
+			cli->command = advice_command(cli);
+	} else if ((strcmp(cli->verb->name, "purge") != 0 ||
+	    has_word(argc, argv, "--job")) &&
+	    instance_default_state(&visited, INSTANCE_RUNS) &&
+	    has_file(visited.state, SITE_MARKER))
+		cli->command = mem_strdup("payonce");
+	if (cli->command != NULL)
+		cli->locate = locate;
+	return argc;
+}
+
+void
+instance_withdraw(struct cli *cli)
+{
+	instance_leave(&visited);
+	mem_free(cli->command);
+	cli->command = NULL;
+}
+
+void
+instance_warn_idle(struct cli *cli)
+{
+	if (!visited.is_joined || visited.is_serving || db_count(cli, "SELECT "
+	    "FROM payonce.generation_task WHERE status IN ('PENDING', "
+	    "'RUNNING', 'SUBMITTED') LIMIT 1", 0, NULL) <= 0)
+		return;
+	(void)fflush(stdout);
+	(void)fputs("payonce: no run or batch is going, so open tasks wait "
+	    "until you start it again\n", stderr);
+}
+
+/* Blocks the signals that end a command, and returns their descriptor. */
+static int
+catch_signals(void)
+{
+	sigset_t	 set;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGINT);
+	(void)sigaddset(&set, SIGTERM);
+	(void)sigaddset(&set, SIGHUP);
+	(void)sigprocmask(SIG_BLOCK, &set, NULL);
+	return signalfd(-1, &set, SFD_CLOEXEC);
+}
+
+/* Prints the last line, and remains a member until a signal comes. */
+static int
+stay(struct cli *cli, struct instance *o)
+{
+	struct pollfd	 fds[] = { { catch_signals(), POLLIN, 0 },
+			    { o->fd, POLLIN, 0 } };
+	int		 rc = 0;
+
+	(void)puts("\nCtrl-C stops it.");
+	(void)fflush(stdout);
+	while (poll(fds, 2, -1) == -1)
+		continue;
+	if (fds[1].revents != 0 && !message_receive(o->fd, &o->reply)) {
+		cli_fail(cli, "run this command again", "the instance in %s "
+		    "was killed", o->state);
+		rc = EXIT_CODE_FAILED;
+	}
+	fd_close(&fds[0].fd);
+	instance_leave(o);
+	return rc;
+}
+
+/* With options, the ordinary program runs, and inherits the membership. */
+int
+instance_console(struct cli *cli, int argc)
+{
+	int	 rc;
+
+	if (cli->locate == NULL)
+		return -1;
+	if ((rc = visit(cli, argc > 0 ? INSTANCE_VERB : INSTANCE_CONSOLE)) != 0)
+		return rc;
+	if (argc > 0)
+		return fcntl(visited.fd, F_SETFD, 0) == 0 ? -1 :
+		    EXIT_CODE_FAILED;
+	(void)printf("console  %s\n", visited.console);
+	return stay(cli, &visited);
+}
+
+int
+instance_serve(struct cli *cli, struct instance *o)
+{
+	char	 dir[PATH_MAX], *conf;
+	int	 rc = instance_join(cli, o, INSTANCE_GATEWAY);
+
+	if (rc != 0)
+		return rc;
+	if (realpath(o->state, dir) == NULL)
+		(void)strlcpy(dir, o->state, sizeof(dir));
+	if (o->provider == NULL)
+		(void)fprintf(stderr, "REAL MONEY at %s\nstate   %s\n",
+		    o->vendors, dir);
+	(void)snprintf(o->conf, sizeof(o->conf), "%s/payonce.conf", dir);
+	conf = words_quote(o->conf);
+	(void)printf("ready\n\nconsole  %s\ngateway  %s/  (GET / lists the "
+	    "routes)\n         clients use the API key in %s/gateway.key\n"
+	    "command  export PAYONCE_CONF=%s\n", o->console, o->origin, dir,
+	    conf != NULL ? conf : o->conf);
+	mem_free(conf);
+	return stay(cli, o);
+}
+
+int
+instance_gateway(struct cli *cli, int argc, char **argv)
+{
+	struct instance		 o = { .provider = NULL };
+	const struct opt	 opts[] = { { "real-money", &o.provider, NULL },
+	    { "state", &o.state, NULL }, { "model", &o.model, NULL },
+	    INSTANCE_OPTIONS(o) };
+	static char		 bare[] = "--real-money=";
+	int			 rc;
+
+	/* Its value is optional. */
+	for (int i = 0; i < argc; i++)
+		if (strcmp(argv[i], "--real-money") == 0 &&
+		    (i + 1 == argc || argv[i + 1][0] == '-'))
+			argv[i] = bare;
+	if ((rc = opts_parse(cli, argc, argv, opts, sizeof(opts) /
+	    sizeof(opts[0]), 0, 0)) < 0)
+		return opts_status(rc);
+	if (o.provider == NULL || strpbrk(o.provider, "/.") != NULL)
+		return cli_usage(cli, "--real-money takes a provider's name");
+	if (o.provider[0] == '\0')
+		o.provider = NULL;
+	if (o.provider == NULL && (o.model != NULL || o.key_file != NULL))
+		return cli_usage(cli, "--model and --key-file need a provider");
+	return instance_serve(cli, &o);
+}
