@@ -56,6 +56,7 @@ include cli/local.mk
 include mock/local.mk
 include etc/local.mk
 include debian/local.mk
+include bundle/local.mk
 include doc/local.mk
 include tools/local.mk
 include tests/local.mk

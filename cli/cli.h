@@ -71,6 +71,9 @@ const char	*example_unset_variable(const struct conf *,
  */
 const char	*example_next_api(const struct conf *, const char *provider,
 		    size_t *at);
+/* The same, where has_base says that the caller replaces each base URL. */
+const char	*example_next_api_at(const struct conf *, const char *provider,
+		    bool has_base, size_t *at);
 
 /* cmd/retry.c */
 

@@ -127,17 +127,43 @@ fits_limits(const struct conf *conf, const struct conf_provider *p)
 	return true;
 }
 
+/* Whether only the base URL refers to this variable ("name=value"). */
+static bool
+is_only_in_base(const struct desc *d, const char *variable)
+{
+	char	 use[80];
+
+	(void)snprintf(use, sizeof(use), "{var:%.*s}", (int)strcspn(variable,
+	    "="), variable);
+	for (size_t i = 0; i < d->count; i++)
+		for (size_t v = 0; v < d->items[i].nvalues; v++)
+			if (strstr(d->items[i].values[v], use) != NULL &&
+			    strcmp(d->items[i].key, "base") != 0)
+				return false;
+	return true;
+}
+
 const char *
 example_next_api(const struct conf *conf, const char *provider, size_t *at)
+{
+	return example_next_api_at(conf, provider, false, at);
+}
+
+const char *
+example_next_api_at(const struct conf *conf, const char *provider,
+    bool has_base, size_t *at)
 {
 	const char	*key = provider_secret_name(conf_find_provider(conf,
 			    provider)->provider);
 
 	while (*at < conf->nproviders) {
 		const struct conf_provider *p = &conf->providers[(*at)++];
+		const char	*unset = example_unset_variable(conf,
+				    p->desc->name);
 
 		if (strcmp(provider_secret_name(p->provider), key) == 0 &&
-		    example_unset_variable(conf, p->desc->name) == NULL &&
+		    (unset == NULL ||
+		    (has_base && is_only_in_base(p->desc, unset))) &&
 		    (strcmp(p->desc->name, provider) == 0 ||
 		    fits_limits(conf, p)))
 			return p->desc->name;

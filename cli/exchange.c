@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+#include "common/transfer/trust.h"
+
 static size_t
 on_data(char *data, size_t size, size_t count, void *response)
 {
@@ -26,6 +28,7 @@ perform(CURL *c, struct exchange *x, struct buf *response)
 	(void)curl_easy_setopt(c, CURLOPT_WRITEDATA, response);
 	if (x->body != NULL)
 		(void)curl_easy_setopt(c, CURLOPT_POSTFIELDS, x->body);
+	(void)trust_use_host(c);
 	if (x->ca_file != NULL)
 		(void)curl_easy_setopt(c, CURLOPT_CAINFO, x->ca_file);
 	if (x->is_download) {

@@ -20,7 +20,8 @@ const char *
 vendor_next_api(const struct plan *p, const struct vendor *v, size_t *at)
 {
 	return conf_find_provider(p->conf, v->provider) == NULL ? NULL :
-	    example_next_api(p->conf, v->provider, at);
+	    example_next_api_at(p->conf, v->provider,
+	    v->base != NULL && v->base[0] != '\0', at);
 }
 
 void

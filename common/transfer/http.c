@@ -386,6 +386,8 @@ http_set_trust(struct http_call *c)
 	const char *ca_file = p != NULL ? provider_ca_file(p) : NULL;
 	const char *proxy = p != NULL ? provider_proxy(p) : NULL;
 
+	if (trust_use_host(c->easy) != CURLE_OK)
+		return PO_ENOMEM;
 	if (strncasecmp(c->request.url, "http:", 5) == 0)
 		return 0;
 	/*

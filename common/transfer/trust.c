@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include <string.h>
+#include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -72,11 +73,44 @@ trust_parse(const char *bundle, const char *dir)
 	return NULL;
 }
 
+/* A bundle's libcurl was not built for the distribution that it runs on. */
+static const char *
+trust_host_file(const char *built_in)
+{
+	static const char *const paths[] = {
+		"/etc/ssl/certs/ca-certificates.crt",	/* Debian, Ubuntu */
+		"/etc/pki/tls/certs/ca-bundle.crt",	/* Red Hat */
+		"/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+		"/etc/ssl/ca-bundle.pem"		/* SUSE */
+	};
+
+	if (built_in == NULL || access(built_in, F_OK) == 0)
+		return built_in;
+	for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++)
+		if (access(paths[i], F_OK) == 0)
+			return paths[i];
+	return paths[0];	/* for the error message */
+}
+
+CURLcode
+trust_use_host(CURL *easy)
+{
+	const char *built_in = curl_version_info(CURLVERSION_NOW)->cainfo;
+	const char *path = trust_host_file(built_in);
+	CURLcode code = CURLE_OK;
+
+	if (path != built_in &&
+	    (code = curl_easy_setopt(easy, CURLOPT_CAINFO, path)) == CURLE_OK)
+		code = curl_easy_setopt(easy, CURLOPT_PROXY_CAINFO, path);
+	return code;
+}
+
 bool
 trust_load(const char *ca_file)
 {
 	const curl_version_info_data *curl = curl_version_info(CURLVERSION_NOW);
-	const char *bundle = ca_file != NULL ? ca_file : curl->cainfo;
+	const char *bundle = ca_file != NULL ? ca_file :
+	    trust_host_file(curl->cainfo);
 	struct trust *t = NULL;
 	struct stat st;
 

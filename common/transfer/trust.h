@@ -15,6 +15,8 @@
  * On false the caller leaves loading, and the error message, to libcurl.
  */
 bool	 trust_load(const char *ca_file);
+/* Points a handle at the host's certificates if libcurl's own path has none. */
+CURLcode trust_use_host(CURL *);
 /* Does the one-time work of libcurl and OpenSSL, for processes forked later. */
 void	 trust_warm_up(const char *ca_file);
 /* A CURLOPT_SSL_CTX_FUNCTION, for use after trust_load(). */
