@@ -57,6 +57,7 @@ dist_sysconf_providers_DATA = \
 	etc/providers.d/gemini.conf \
 	etc/providers.d/gemini_batch.conf \
 	etc/providers.d/gemini_embeddings.conf \
+	etc/providers.d/gemini_interactions.conf \
 	etc/providers.d/gemini_veo.conf \
 	etc/providers.d/groq.conf \
 	etc/providers.d/groq_embeddings.conf \

@@ -196,6 +196,39 @@ build_headers(const struct forward *f, bool is_paid, struct scope *scope,
 	return rc == 0 ? add_headers(r->headers, &p->headers, true, scope) : rc;
 }
 
+bool
+forward_is_plain_url(const char *url)
+{
+	const char *at = NULL, *end = url + strcspn(url, "?");
+
+	for (at = url; *at != '\0'; at++)
+		if ((unsigned char)*at <= ' ' || *at == '#' || (at < end &&
+		    (*at == '\\' || strncmp(at, "..", 2) == 0 ||
+		    strncmp(at, "/.", 2) == 0 || strncmp(at, "%25", 3) == 0 ||
+		    strncmp(at, "%00", 3) == 0 ||
+		    strncasecmp(at, "%2e", 3) == 0)))
+			return false;
+	return true;
+}
+
+bool
+forward_is_upload(const char *url, const struct served_url *u)
+{
+	return u->what == SERVED_FREE && url[0] == '/' && u->base_len > 0 &&
+	    strncmp(url + u->base_len, "/upload/v", 9) == 0;
+}
+
+static bool
+read_url(const struct provider *p, const struct forward *f,
+    struct served_url *ret)
+{
+	if (f->mode != FORWARD_UNLISTED)
+		return provider_read_url(p, f->method, f->url, ret);
+	*ret = (struct served_url){ .what = SERVED_FREE };
+	return f->url[0] == '/' && forward_is_plain_url(f->url) &&
+	    provider_path(p, f->url) != NULL;
+}
+
 static int
 build_url(const struct provider *p, const struct forward *f, bool is_paid,
     char **ret)
@@ -204,12 +237,15 @@ build_url(const struct provider *p, const struct forward *f, bool is_paid,
 	struct url_parts	 base;
 	bool			 is_keyed = false;
 
-	if (!provider_read_url(p, f->method, f->url, &url) ||
+	if (!read_url(p, f, &url) ||
 	    (url.what == SERVED_SUBMIT) != is_paid ||
 	    url_split(p->base, &base) != 0)
 		return PO_EINVAL;
 	if (url.is_absolute)
 		*ret = mem_strdup(f->url);
+	else if (forward_is_upload(f->url, &url))
+		*ret = mem_printf("%.*s%s", (int)(strrchr(p->base, '/') -
+		    p->base), p->base, f->url + url.base_len);
 	else if (strcmp(f->origin, "-") == 0 && f->url[0] == '/')
 		/* The path may have another of gateway.versions. */
 		*ret = mem_printf("%.*s%s", (int)url_origin_len(p->base),

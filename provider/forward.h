@@ -12,6 +12,7 @@
 
 #define FORWARD_WAITING	'W'	/* the caller waits for the response */
 #define FORWARD_QUEUED	'Q'	/* the caller was given a task number */
+#define FORWARD_UNLISTED 'U'	/* the provider file lacks its path */
 #define FORWARD_CALLBACK 'C'	/* a provider's request, to be verified */
 #define FORWARD_MAX	(32u << 20)
 #define FORWARD_BODY_MAX (256u << 20)	/* of a body in a file */
@@ -49,6 +50,13 @@ bool	forward_has_lookup(const struct provider *);
  * by our id, which a gateway call lacks; such an attempt has no look-up window.
  */
 bool	forward_is_listed(const struct provider *, bool has_window);
+/*
+ * Whether a free request is for Google's upload service.  A file lists it as
+ * /upload/VERSION/..., and it lies beside the base's version, not below it.
+ */
+bool	forward_is_upload(const char *url, const struct served_url *);
+/* Whether the provider will read the path as we do: no dot segments. */
+bool	forward_is_plain_url(const char *url);
 /* The time that a paid gateway call may take. */
 int	forward_timeout_s(const struct provider *);
 /* The id of the object that a response created, or NULL.  0 or PO_ENOMEM. */

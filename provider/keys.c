@@ -116,6 +116,8 @@ static const char *const final_events[] = { "/type=message_stop",
     "/type=speech.audio.done", "/type=transcript.text.done",
     "/choices/*/finish_reason", "/candidates/*/finishReason",
     "/promptFeedback/blockReason", NULL };
+static const char *const stop_events[] = { "/choices/*/finish_reason",
+    "/delta/stop_reason", NULL };
 static const char *const error_events[] = { "/error", "/type=error",
     "/type=response.failed", NULL };
 static const char *const wrappers[] = { "/message", "/response", "/x_groq",
@@ -213,6 +215,8 @@ const struct provider_key provider_keys[] = {
 	    .usual_list = final_events),
 	KEY("stream.failed_if", predicates, stream_rules.failed,
 	    .usual_list = error_events),
+	KEY("stream.stop_if", predicates, stream_rules.stop,
+	    .usual_list = stop_events),
 	KEY("stream.unwrap", selectors, stream_rules.unwrap,
 	    .usual_list = wrappers),
 	KEY("stream.ask_usage", yes_or_no, stream_rules.asks_usage),
@@ -221,8 +225,17 @@ const struct provider_key provider_keys[] = {
 	KEY("gateway.free", routes, gateway.free),
 	KEY("gateway.versions", words, gateway.versions),
 	KEY("gateway.id", selectors, gateway.id),
+	KEY("gateway.labels", words, gateway.labels),
+	KEY("gateway.headers", words, gateway.headers),
 	KEY("gateway.pending", json_body, gateway.pending),
 	KEY("gateway.lookups", yes_or_no, gateway.has_lookups),
+
+	KEY("sdk.keys", words, sdk.keys),
+	KEY("sdk.urls", words, sdk.urls),
+	KEY("sdk.path", path, sdk.path),
+	KEY("sdk.fallback", words, sdk.fallback, .is_single = true),
+	KEY("sdk.unset", words, sdk.unset),
+	KEY("sdk.others", words, sdk.others),
 
 	KEY("callback.use", yes_or_no, callback.is_used),
 	KEY("callback.address", base_url, callback.address),

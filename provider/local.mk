@@ -15,6 +15,8 @@ libprovider_a_SOURCES = \
 	provider/signature.c \
 	provider/forward.c \
 	provider/forward.h \
+	provider/identity.c \
+	provider/identity.h \
 	provider/keys.c \
 	provider/keys.h \
 	provider/listed.c \

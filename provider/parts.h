@@ -255,8 +255,16 @@ struct gateway_rules {
 	struct headers		 free;		/* the name is the method */
 	struct selectors	 id;
 	struct words		 versions;	/* equal in the base's path */
+	struct words		 labels;	/* see identity.h */
+	struct words		 headers;
 	struct call		 pending;	/* its body alone */
 	bool			 has_lookups;
+};
+
+/* Environment variables; cli/run/sdks.h says what each list means. */
+struct sdk_rules {
+	struct words		 keys, urls, fallback, unset, others;
+	char			*path;
 };
 
 struct callback_rules {
@@ -275,7 +283,7 @@ struct callback_rules {
 };
 
 struct stream_rules {
-	struct predicates	 done, failed;
+	struct predicates	 done, failed, stop;
 	struct selectors	 unwrap;
 	bool			 asks_usage;
 };
@@ -324,6 +332,7 @@ struct provider {
 	struct call		 variant;	/* of submit: urls, body */
 	struct predicates	 variant_when;
 	struct gateway_rules	 gateway;
+	struct sdk_rules	 sdk;
 	struct callback_rules	 callback;
 	struct stream_rules	 stream_rules;
 	struct prompt_rules	 prompt;

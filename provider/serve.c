@@ -13,6 +13,7 @@
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "provider/forward.h"
 #include "provider/parts.h"
 #include "common/text.h"
 
@@ -208,22 +209,6 @@ provider_path(const struct provider *p, const char *url)
 	    url + strlen(base) : skip_base(p, base, url);
 }
 
-/* Whether the provider will read the path as we do: no dot segments. */
-static bool
-is_plain_url(const char *url)
-{
-	const char *at = NULL, *end = url + strcspn(url, "?");
-
-	for (at = url; *at != '\0'; at++)
-		if ((unsigned char)*at <= ' ' || *at == '#' || (at < end &&
-		    (*at == '\\' || strncmp(at, "..", 2) == 0 ||
-		    strncmp(at, "/.", 2) == 0 || strncmp(at, "%25", 3) == 0 ||
-		    strncmp(at, "%00", 3) == 0 ||
-		    strncasecmp(at, "%2e", 3) == 0)))
-			return false;
-	return true;
-}
-
 static bool
 read_one(const struct provider *p, const struct template *t, enum served what,
     const char *url, struct served_url *ret)
@@ -283,7 +268,7 @@ provider_read_url(const struct provider *p, const char *method,
 	const struct call *call = NULL;
 	int what = 0;
 
-	if (!is_plain_url(url))
+	if (!forward_is_plain_url(url))
 		return false;
 	for (what = SERVED_FREE; !p->is_sync && what > SERVED_SUBMIT; what--) {
 		call = call_of(p, (enum served)what);

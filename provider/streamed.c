@@ -149,6 +149,7 @@ add_event(struct streamed *s, struct jtext event)
 	const struct view		 view = { .answer = &ok,
 					    .body = event };
 	struct rule			 done = { 0 }, failed = { 0 };
+	struct rule			 stop = { 0 };
 	struct jtext			 inner;
 	int64_t				 tokens;
 	bool				 is_usage;
@@ -158,7 +159,8 @@ add_event(struct streamed *s, struct jtext event)
 		return 0;
 	if ((rc = predicates_any(&rules->done, &view, "stream.done_if",
 	    &done)) != 0 || (rc = predicates_any(&rules->failed, &view,
-	    "stream.failed_if", &failed)) != 0)
+	    "stream.failed_if", &failed)) != 0 || (rc = predicates_any(
+	    &rules->stop, &view, "stream.stop_if", &stop)) != 0)
 		return rc;
 	s->is_done |= done.key != NULL;
 	s->is_failed |= failed.key != NULL;
@@ -167,6 +169,8 @@ add_event(struct streamed *s, struct jtext event)
 	tokens = text_tokens(event);
 	is_usage = has_usage(event) || has_usage(inner);
 	s->arrived += tokens;
+	s->is_stopped = s->is_at_end || stop.key != NULL ||
+	    (s->is_stopped && tokens == 0);
 	s->has_usage = is_usage || (s->has_usage && tokens == 0);
 	if (buf_left(&s->summary) > 0 && !s->is_at_end && !is_usage)
 		return 0;
@@ -182,7 +186,7 @@ streamed_add(struct streamed *s, const char *data, size_t len)
 	int		 rc;
 
 	if (len >= 6 && memcmp(data, "[DONE]", 6) == 0) {
-		s->is_done = s->is_at_end = true;
+		s->is_done = s->is_at_end = s->is_stopped = true;
 		return 0;
 	}
 	buf_init(&clean, 6 * len + 64);
@@ -246,10 +250,18 @@ streamed_verdict(const struct streamed *s, const struct task_context *task,
 	*ret = (struct submit_verdict){ .class = SUBMIT_RESULT,
 	    .retry_after_ms = -1 };
 	if (s->is_failed) {
-		ret->class = SUBMIT_FAILED;
-		if ((rc = view_error(&p->submit_rules.error, &view,
+		/* Before any output, the file may declare the error free. */
+		if (s->arrived == 0)
+			rc = predicates_any(&p->submit_rules.preds[
+			    SUBMIT_THROTTLED], &view, "submit.throttled_if",
+			    &ret->rule);
+		ret->class = ret->rule.key != NULL ? SUBMIT_THROTTLED :
+		    SUBMIT_FAILED;
+		if (rc == 0 && (rc = view_error(&p->submit_rules.error, &view,
 		    &ret->error)) == 0)
 			rc = view_refusal(&view, &ret->refusal);
+		if (ret->class == SUBMIT_THROTTLED)
+			return rc;
 	} else if (!s->is_done) {
 		ret->class = SUBMIT_UNKNOWN;
 		ret->reason = mem_strdup("stream_incomplete");

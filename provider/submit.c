@@ -110,6 +110,7 @@ provider_read_submit(const struct provider *p,
 	struct submit_verdict v = { .retry_after_ms = -1 };
 	struct view view;
 	struct buf clean;
+	bool is_accepted = false;
 	int rc = 0;
 
 	rc = view_open(&view, answer, &clean);
@@ -129,11 +130,14 @@ provider_read_submit(const struct provider *p,
 	/* that id is the request's, so what it stands for can be polled */
 	else if (v.class == SUBMIT_DUPLICATE && rules->is_id_own)
 		v.class = SUBMIT_ACCEPTED;
-	if (v.class == SUBMIT_ACCEPTED)
+	is_accepted = v.class == SUBMIT_ACCEPTED;
+	if (is_accepted)
 		rc = submit_read_id(p, task, &rules->id, &view, &v);
 	if (rc == 0 && v.class == SUBMIT_ACCEPTED)
 		rc = submit_read_urls(p, &view, &v);
-	if (rc == 0 && v.class == SUBMIT_ACCEPTED)
+	/* A whole response that is not stored may have no id. */
+	if (rc == 0 && (v.class == SUBMIT_ACCEPTED ||
+	    (is_accepted && provider_is_awaited(p, "{}", 2))))
 		rc = poll_read_first(p, task, &view, &v);
 	if (rc == 0 && (v.class == SUBMIT_ACCEPTED ||
 	    v.class == SUBMIT_RESULT)) {

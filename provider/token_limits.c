@@ -152,10 +152,13 @@ settings_of(struct jtext request, struct buf *out)
 }
 
 static void
-read_settings(const char *format, struct jtext request, struct token_limits *l)
+read_settings(const char *format, struct jtext request, int64_t prompts,
+    struct token_limits *l)
 {
-	const int64_t	 n = largest(request, choices, 1);
+	int64_t	 n = largest(request, choices, 1);
 
+	if (n < CHOICES_MAX)
+		n *= prompts;
 	l->out = largest(request, maxima, 0);
 	l->choices = n < CHOICES_MAX ? n : CHOICES_MAX;
 	l->is_regional = jtext_is(json_at(request, "inference_geo"), "us");
@@ -175,6 +178,21 @@ read_settings(const char *format, struct jtext request, struct token_limits *l)
 	l->out *= l->choices;
 }
 
+/* OpenAI's completions take a list of prompts, each with its own output. */
+static int64_t
+count_prompts(struct jtext request)
+{
+	struct jtext_iter	 it;
+	struct jtext		 v = jtext_child(request, "prompt");
+	int64_t			 n = 0;
+
+	if (jtext_type(v) != JTEXT_ARRAY)
+		return 1;
+	for (jtext_iter_init(&it, v); jtext_iter_next(&it, NULL, &v);)
+		n += jtext_type(v) != JTEXT_NUMBER;
+	return n > 0 ? n : 1;
+}
+
 void
 token_limits_read(const char *format, struct jtext request,
     struct token_limits *l)
@@ -189,6 +207,7 @@ token_limits_read(const char *format, struct jtext request,
 	    strlen(FORWARD_OMITTED)) != NULL;
 	scan_content(request, l);
 	buf_init(&settings, request.len + 1);
-	read_settings(format, settings_of(request, &settings), l);
+	read_settings(format, settings_of(request, &settings),
+	    count_prompts(request), l);
 	buf_done(&settings);
 }

@@ -173,6 +173,41 @@ read_gemini(struct jtext response, struct tokens *t)
 	    sizeof(t->model));
 }
 
+static void
+add_interaction_part(struct tokens *t, enum meter total, struct jtext usage,
+    const char *count, const char *details)
+{
+	static const char *const names[] = { "audio", "image", "video" };
+	struct jtext_iter	 it;
+	struct jtext		 item;
+
+	add(t, total, usage, count);
+	jtext_iter_init(&it, json_at(usage, details));
+	while (jtext_iter_next(&it, NULL, &item))
+		for (int i = 0; i < 3; i++)
+			if (jtext_is(json_at(item, "modality"), names[i]))
+				add(t, total + 1 + i, item, "tokens");
+}
+
+/* Google's Interactions API names the same counts differently. */
+static void
+read_interaction(struct jtext response, struct tokens *t)
+{
+	const struct jtext	 usage = json_at(response, "usage");
+
+	add_interaction_part(t, METER_IN, usage, "total_input_tokens",
+	    "input_tokens_by_modality");
+	add_interaction_part(t, METER_IN, usage, "total_tool_use_tokens",
+	    "tool_use_tokens_by_modality");
+	add_interaction_part(t, METER_CACHED, usage, "total_cached_tokens",
+	    "cached_tokens_by_modality");
+	add_interaction_part(t, METER_OUT, usage, "total_output_tokens",
+	    "output_tokens_by_modality");
+	add(t, METER_REASONING, usage, "total_thought_tokens");
+	t->counts[METER_OUT] += t->counts[METER_REASONING];
+	json_copy(json_at(response, "service_tier"), t->tier, sizeof(t->tier));
+}
+
 void
 tokens_read(const char *format, struct jtext response, struct tokens *t)
 {
@@ -184,6 +219,9 @@ tokens_read(const char *format, struct jtext response, struct tokens *t)
 		read_anthropic(json_at(response, "usage"), t);
 	else if (strcmp(format, "bedrock") == 0)
 		read_bedrock(response, t);
+	else if (strcmp(format, "gemini") == 0 &&
+	    json_at(response, "usage").at != NULL)
+		read_interaction(response, t);
 	else if (strcmp(format, "gemini") == 0)
 		read_gemini(response, t);
 	else

@@ -168,6 +168,7 @@ conf_free(struct conf **cp)
 	mem_free(c->console.listen);
 	mem_free(c->console.name);
 	mem_free(c->gateway.listen);
+	mem_free(c->gateway.owner);
 	clients_free(c);
 	for (i = 0; i < c->gateway.npass; i++)
 		mem_free(c->gateway.pass[i].path);
@@ -254,6 +255,7 @@ read_services(struct parse *p, cfg_t *cfg, struct conf *c)
 		sec = cfg_getsec(cfg, "gateway");
 		read_text(p, sec, "listen", GATEWAY_LISTEN,
 		    &c->gateway.listen);
+		read_text(p, sec, "owner", NULL, &c->gateway.owner);
 		c->gateway.wait_s = read_seconds(p, sec, "wait", 1, 86400,
 		    240);
 		c->gateway.reclaim_s = read_seconds(p, sec, "reclaim", 1,

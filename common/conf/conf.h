@@ -94,6 +94,7 @@ struct conf_client {
 struct conf_gateway {
 	char	*public_url;	/* without a final slash; or NULL */
 	char	*listen;	/* NULL: payonced starts no gateway */
+	char	*owner;		/* the client whose keys these are; or NULL */
 	int	 wait_s;	/* before a caller is sent to ask again: 240 */
 	int	 reclaim_s;	/* how old an answer may be: 86400 */
 	struct conf_pass *pass;

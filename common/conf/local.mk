@@ -10,5 +10,7 @@ libconfig_a_SOURCES = \
 	common/conf/parse.h \
 	common/conf/prefix.c \
 	common/conf/providers.c \
-	common/conf/refusals.c
+	common/conf/refusals.c \
+	common/conf/runs.c \
+	common/conf/runs.h
 libconfig_a_CFLAGS = $(AM_CFLAGS) $(CONFUSE_CFLAGS)

@@ -100,7 +100,7 @@ static cfg_opt_t console_keys[] = {
 
 static cfg_opt_t gateway_keys[] = {
 	KEY_ONE("listen"), KEY_ONE("wait"), KEY_ONE("reclaim"),
-	KEY_LIST("pass"), KEY_ONE("public_url"), KEYS_END
+	KEY_LIST("pass"), KEY_ONE("public_url"), KEY_ONE("owner"), KEYS_END
 };
 
 static cfg_opt_t client_keys[] = {

@@ -277,7 +277,7 @@ fill_desc(struct parse *p, cfg_t *sec, const char *prefix, struct desc *d)
 
 /*
  * Fills in what a provider does not say itself from the one that it is like,
- * and from the one that this is like.  The name of the key's file is not
+ * and from the one that this is like.  The key's file and variables are not
  * copied: with another base the key would go to another vendor.
  */
 static void
@@ -308,7 +308,8 @@ copy_like(struct parse *main, const struct conf *conf, struct desc *d)
 		for (i = 0; i < from->desc->count; i++) {
 			item = &from->desc->items[i];
 			if (desc_find(d, item->key) == NULL &&
-			    strcmp(item->key, "key") != 0 && desc_set(d,
+			    strcmp(item->key, "key") != 0 &&
+			    strncmp(item->key, "sdk.", 4) != 0 && desc_set(d,
 			    item->key, (const char *const *)item->values,
 			    item->nvalues, item->file, item->line) < 0)
 				main->problems->rc = PO_ENOMEM;

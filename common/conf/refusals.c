@@ -23,7 +23,10 @@ static const struct {
 	/* A 504 may be a request that is still running. */
 	{ "anthropic", "submit.throttled_if", true, {
 	    "529 /error/type=overloaded_error", "500 /error/type=api_error",
-	    "502 /type=error /error/type", "503 /type=error /error/type" } },
+	    "502 /type=error /error/type", "503 /type=error /error/type",
+	    /* The same errors in a stream, before any output. */
+	    "200 /error/type=overloaded_error", "200 /error/type=api_error",
+	    "200 /error/type=rate_limit_error" } },
 	{ "google", "submit.account_if", false, {
 	    "400 /error/details/*/reason=API_KEY_INVALID",
 	    "400 /error/status=FAILED_PRECONDITION" } },

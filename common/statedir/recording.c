@@ -184,6 +184,15 @@ recording_set_object(struct recording *r, const char *id)
 }
 
 void
+recording_set_stopped(struct recording *r, bool is_stopped)
+{
+	if (is_stopped == (r->info.stop_at > 0))
+		return;
+	r->info.stop_at = is_stopped ? r->info.size : 0;
+	r->is_changed = true;
+}
+
+void
 recording_put(struct recording *r, const void *data, size_t len)
 {
 	if (buf_left(&r->unwritten) > BUFFERED)
@@ -204,9 +213,10 @@ recording_publish(struct recording *r, enum recording_state state)
 	int	 n;
 
 	if (r->fd != -1 && (r->is_changed || state != r->info.state)) {
-		n = snprintf(line, sizeof(line), MAGIC " %d %d %lld %lld %s %s",
-		    (int)state, r->info.status, (long long)r->info.body_at,
-		    (long long)r->info.size, r->info.token, r->info.object);
+		n = snprintf(line, sizeof(line), MAGIC " %d %d %lld %lld %s %s "
+		    "%lld", (int)state, r->info.status,
+		    (long long)r->info.body_at, (long long)r->info.size,
+		    r->info.token, r->info.object, (long long)r->info.stop_at);
 		memset(line + n, ' ', sizeof(line) - (size_t)n);
 		line[sizeof(line) - 1] = '\n';
 		if (pwrite(r->fd, line, sizeof(line), 0) != sizeof(line))
@@ -228,7 +238,7 @@ bool
 recording_read(int fd, struct recording_info *ret)
 {
 	char	 line[RECORDING_LINE + 1] = "", again[RECORDING_LINE];
-	char	*words[7], *rest = line;
+	char	*words[8], *rest = line;
 	int64_t	 state, status;
 	size_t	 i;
 
@@ -247,6 +257,9 @@ recording_read(int fd, struct recording_info *ret)
 	    &ret->body_at) != 0 ||
 	    num_parse_i64(words[4], ret->body_at, INT64_MAX, &ret->size) != 0)
 		return false;
+	/* Earlier releases wrote blanks here. */
+	if (num_parse_i64(words[7], 0, INT64_MAX, &ret->stop_at) != 0)
+		ret->stop_at = 0;
 	ret->state = (enum recording_state)state;
 	ret->status = (int)status;
 	(void)snprintf(ret->token, sizeof(ret->token), "%s", words[5]);

@@ -35,6 +35,7 @@ struct recording_info {
 	int			 status;
 	int64_t			 body_at;
 	int64_t			 size;		/* of the file, once ended */
+	int64_t			 stop_at;	/* its stop reason */
 	char			 token[RECORDING_TOKEN];
 	char			 object[RECORDING_OBJECT];	/* its id */
 };
@@ -61,6 +62,8 @@ void	 recording_archive(const char *state_dir);
 void	recording_begin(struct recording *, int fd, const char *token,
 	    int status, const struct buf *headers);
 void	recording_set_object(struct recording *, const char *id);
+/* Says whether the bytes so far end with a stream's stop reason. */
+void	recording_set_stopped(struct recording *, bool);
 void	recording_put(struct recording *, const void *, size_t);
 /* Makes the state and all bytes visible to readers. */
 void	recording_publish(struct recording *, enum recording_state);

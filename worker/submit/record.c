@@ -24,7 +24,7 @@
 enum {
 	EVENT_MAX = 64 << 20,
 	INLINE_MAX = 384 << 10,	/* a longer stream is stored as a file */
-	HOLD_MS = 50
+	HOLD_MS = 250
 };
 
 enum shape { SHAPE_WHOLE, SHAPE_BYTES, SHAPE_SSE, SHAPE_ARRAY };
@@ -100,7 +100,8 @@ on_event(void *arg, const struct sse_event *e)
 	int		 rc = streamed_add(events, e->data, e->len);
 
 	if (strcmp(e->type, "error") == 0)
-		events->is_failed = events->is_at_end = true;
+		events->is_failed = events->is_at_end = events->is_stopped =
+		    true;
 	if (is_first || events->is_at_end) {
 		a = streamed_answer(events, &a);
 		note_object(s, &a);
@@ -254,9 +255,9 @@ keep_visible(struct submit *s, const void *data, size_t len)
 }
 
 /*
- * SDKs close the connection at the final event.  If the end of the response
- * came later, the gateway would see a caller that left early.  So a final event
- * waits a moment for that end.
+ * A program may close its connection at the stop reason.  If more bytes arrive
+ * just then, its kernel resets the connection, and the gateway cannot tell what
+ * was read.  So the stop reason waits a moment for the end of the response.
  */
 void
 record_piece(void *arg, const void *data, size_t len)
@@ -272,7 +273,8 @@ record_piece(void *arg, const void *data, size_t len)
 	keep_visible(s, data, len);
 	if (r->file.fd == -1 || r->shape == SHAPE_WHOLE)
 		return;
-	if (!r->events.is_at_end)
+	recording_set_stopped(&r->file, r->events.is_stopped);
+	if (!r->events.is_stopped)
 		recording_publish(&r->file, RECORDING_LIVE);
 	else if (!evtimer_pending(r->ev_hold, NULL))
 		(void)evtimer_add(r->ev_hold, &hold);
@@ -303,7 +305,8 @@ record_judge(struct submit *s, const struct task_context *ctx,
 		r->is_unread = sse_feed(&r->sse, "\n\n", 2) != 0;
 	if (rc == 0)
 		rc = streamed_verdict(&r->events, ctx, a, &s->verdict);
-	if (rc != 0 || s->verdict.class == SUBMIT_UNKNOWN)
+	if (rc != 0 || s->verdict.class == SUBMIT_UNKNOWN ||
+	    s->verdict.class == SUBMIT_THROTTLED)
 		return rc;
 	if (s->verdict.class == SUBMIT_FAILED)
 		return body_keep(&s->call.body);

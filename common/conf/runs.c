@@ -1,0 +1,64 @@
+/*
+ * runs.c - the labels and SDK variables of all provider files; see runs.h.
+ */
+#include "common/conf/runs.h"
+
+#include <string.h>
+
+#include "common/err.h"
+#include "common/text.h"
+#include "provider/identity.h"
+
+#define SDK_PREFIX	"sdk."
+
+int
+conf_put_labels(const struct conf *conf, struct buf *out)
+{
+	const char	*label;
+	int		 rc = 0;
+
+	for (size_t k = 0; k < conf->nkinds; k++)
+		for (size_t i = 0; rc == 0 && conf->kinds[k].api != NULL &&
+		    (label = provider_label(conf->kinds[k].api, i)) != NULL;
+		    i++)
+			rc = buf_printf(out, "%s%s", buf_left(out) > 0 ? " " :
+			    "", label);
+	return rc;
+}
+
+static int
+put_list(const struct desc_item *item, struct buf *out)
+{
+	int	 rc = buf_printf(out, ",\"%s\":[", item->key +
+		    strlen(SDK_PREFIX));
+
+	for (size_t i = 0; rc == 0 && i < item->nvalues; i++)
+		if (i == 0 || (rc = buf_putc(out, ',')) == 0)
+			rc = text_put_json(out, item->values[i],
+			    strlen(item->values[i]));
+	return rc == 0 ? buf_putc(out, ']') : rc;
+}
+
+int
+conf_put_sdks(const struct conf *conf, struct buf *out)
+{
+	const char	*comma = "";
+	int		 rc = buf_putc(out, '[');
+
+	for (size_t p = 0; rc == 0 && p < conf->nproviders; p++) {
+		const struct desc	*d = conf->providers[p].desc;
+
+		if (desc_find(d, SDK_PREFIX "keys") == NULL)
+			continue;
+		rc = buf_printf(out, "%s{\"vendor\":\"%s\"", comma,
+		    provider_secret_name(conf->providers[p].provider));
+		for (size_t i = 0; rc == 0 && i < d->count; i++)
+			if (strncmp(d->items[i].key, SDK_PREFIX,
+			    strlen(SDK_PREFIX)) == 0)
+				rc = put_list(&d->items[i], out);
+		if (rc == 0)
+			rc = buf_putc(out, '}');
+		comma = ",";
+	}
+	return rc == 0 ? buf_putc(out, ']') : PO_ENOMEM;
+}
