@@ -42,6 +42,9 @@ call_move(struct call *c, enum call_state to)
 	if (to != c->state && (states[c->state].next & (1u << to)) == 0)
 		fatalx("a call cannot go from %s to %s", states[c->state].name,
 		    states[to].name);
+	if (to != c->state)
+		log_debug("call=%s task=%s %s -> %s", c->token, c->task,
+		    states[c->state].name, states[to].name);
 	c->state = to;
 }
 
@@ -73,6 +76,7 @@ call_free(struct call *c)
 	spool_free(&c->order.spool);
 	route_done(&c->route);
 	mem_free(c->run.upload);
+	mem_free(c->run.upload_type);
 	mem_free(c->url);
 	mem_free(c->origin);
 	mem_free(c);
@@ -172,6 +176,8 @@ refuse(struct call *c, const char *state, const char *message)
 		{ "PO503", 503, "kind_held" },
 		{ "PO403", 403, "forbidden" },
 		{ "PO409", 409, "not_retryable" },
+		{ "PO421", HTTP_PARKED, "other_address" },
+		{ "PO423", HTTP_PARKED, "run_killed" },
 		{ "PO410", 410, "purged" },
 		{ "23505", 422, "idempotency_key_reuse" },
 		{ "54", 413, "too_large" },

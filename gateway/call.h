@@ -69,6 +69,7 @@ struct call {
 	struct caller		 caller;
 	char			 client[CLIENT_MAX];
 	const struct conf_client *rights;	/* NULL: the default ones */
+	const struct conf_kind	*key_kind;	/* it sent that vendor's key */
 	char			*url;		/* as the caller wrote it */
 	char			*origin;	/* ours; "" with a target URL */
 	struct route		 route;
@@ -151,6 +152,19 @@ void	lanes_stop(struct gateway *);
 /* The step of CALL_READ, for a call that has its URL and its body. */
 void	read_begin(struct call *);
 
+/* identity.c: sets print and identity, also the run's; 0 or PO_ENOMEM */
+
+int	identity_compute(struct call *);
+
+/* resumable.c */
+
+/* Takes the file's type out of a URL that resumable_redirect() has made. */
+void	resumable_take_type(struct call *);
+/* If this response header is an upload URL, adds one that leads to us. */
+bool	resumable_redirect(struct call *, const char *name, const char *value);
+/* Sets the run's digests if the request has a whole file. */
+bool	resumable_identify(struct call *);
+
 /* api.c */
 
 /* Finds the operation; false after an error response. */
@@ -174,6 +188,8 @@ void	paid_store(struct call *);
 void	paid_admitted(struct call *, const PGresult *);
 /* Sets when the row is polled next. */
 void	paid_schedule(struct call *);
+/* Tells the caller of a parked task to retry after the kind's hold. */
+void	paid_defer(struct call *);
 /* Ends a call that the database has lost or given up. */
 void	paid_lose(struct call *);
 /* Acts on a row of payonce.call_polls(). */
@@ -185,6 +201,8 @@ void	paid_update(struct call *, const PGresult *, int row);
 void	free_begin(struct call *);
 /* Adds the statement that authorizes any other. */
 void	free_admit(struct call *);
+/* Packs an authorized call and sends it; poll_url may be NULL. */
+void	free_forward(struct call *, const char *poll_url);
 /* Starts the relay of an authorized call, or moves it to CALL_QUEUE. */
 void	free_send(struct call *);
 

@@ -9,13 +9,19 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <stdio.h>
 #include <strings.h>
 
 #include <event2/bufferevent.h>
 
 #include "gateway/gateway.h"
 
-enum { QUIET_MS = 2000, DAY_S = 86400, BACKLOG_MAX = 128 << 10 };
+enum {
+	QUIET_MS = 2000,
+	RETRY_MS = 10000,	/* an SDK's longest backoff is 8 s */
+	DAY_S = 86400,
+	BACKLOG_MAX = 128 << 10
+};
 
 static struct bufferevent *
 events_of(const struct caller *c)
@@ -37,7 +43,8 @@ is_received(const struct caller *c)
 	socklen_t	 len = sizeof(info);
 	int		 left = 0, fd = bufferevent_getfd(events_of(c));
 
-	return c->state == CALLER_WRITTEN &&
+	return (c->state == CALLER_WRITTEN || (c->has_stop &&
+	    backlog(c) == 0)) &&
 	    getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
 	    info.tcpi_state != TCP_CLOSE && ioctl(fd, SIOCOUTQ, &left) == 0 &&
 	    left == 0;
@@ -50,7 +57,10 @@ on_close(struct evhttp_connection *connection, void *arg)
 	bool		 is_begun = c->state != CALLER_WAITING;
 
 	(void)connection;
-	c->state = is_received(c) ? CALLER_DELIVERED : CALLER_UNDELIVERED;
+	if (c->state != CALLER_WRITTEN)
+		c->quiet_at = mono_add_ms(mono_now(), RETRY_MS);
+	c->state = !is_received(c) ? CALLER_UNDELIVERED : c->has_stop ?
+	    CALLER_STOPPED : CALLER_DELIVERED;
 	c->connection = NULL;
 	answer_drop(c->request, is_begun);
 	c->request = NULL;
@@ -146,6 +156,7 @@ on_written(struct evhttp_connection *connection, void *arg)
 void
 caller_write(struct caller *c, struct evbuffer *data)
 {
+	c->written_at = mono_now();
 	evhttp_send_reply_chunk_with_cb(c->request, data, on_written, c);
 }
 
@@ -209,6 +220,7 @@ caller_send_json(struct caller *c, int status, struct evbuffer *body)
 void
 caller_fail(struct caller *c, int status, const char *code, const char *message)
 {
+	(void)snprintf(c->refusal, sizeof(c->refusal), "%s", code);
 	answer_send_error(caller_release(c), status, code, message);
 }
 
@@ -220,11 +232,18 @@ caller_confirm(struct caller *c)
 }
 
 void
+caller_settle(struct caller *c, bool is_retried)
+{
+	if (c->state == CALLER_STOPPED)
+		c->state = is_retried ? CALLER_UNDELIVERED : CALLER_DELIVERED;
+}
+
+void
 caller_probe(struct caller *c)
 {
 	struct pollfd	 p = { .events = POLLRDHUP };
 
-	if (caller_is_over(c))
+	if (c->connection == NULL)
 		return;
 	p.fd = bufferevent_getfd(events_of(c));
 	if (poll(&p, 1, 0) > 0)
@@ -238,6 +257,8 @@ caller_tick(struct caller *c)
 
 	if (c->state == CALLER_CUTTING)
 		caller_cut(c);
+	if (mono_left_ms(c->quiet_at) == 0)
+		caller_settle(c, false);
 	if (c->state != CALLER_WRITTEN || mono_left_ms(c->quiet_at) > 0 ||
 	    !is_received(c))
 		return;

@@ -4,6 +4,8 @@
  *
  * A response is delivered when the client has taken its last byte, not when it
  * was written: a client that timed out at that moment discards it and retries.
+ * A client may also close a stream at its stop reason.  The next identical
+ * request then tells whether that was a delivery.
  * No function calls back when a caller ends; the owner looks at state.
  */
 #ifndef PAYONCE_GATEWAY_CALLER_H
@@ -22,6 +24,7 @@ enum caller_state {
 	CALLER_CUTTING,		/* the connection closes once it is drained */
 	CALLER_FLUSHING,	/* the whole response is buffered */
 	CALLER_WRITTEN,		/* the kernel has all of it */
+	CALLER_STOPPED,		/* closed after taking the stop reason */
 	CALLER_DELIVERED,
 	CALLER_UNDELIVERED
 };
@@ -33,8 +36,11 @@ struct caller {
 	void			(*on_drained)(void *);
 	void			 *arg;
 	struct mono		  quiet_at;
+	struct mono		  written_at;	/* of its latest bytes */
 	int			  status;	/* of the response */
 	bool			  is_last;	/* on its connection */
+	bool			  has_stop;	/* a stop reason was written */
+	char			  refusal[32];	/* the code of our own error */
 };
 
 void	caller_attach(struct caller *, struct evhttp_request *,
@@ -60,6 +66,8 @@ void	caller_fail(struct caller *, int status, const char *code,
 	    const char *message);
 /* The next request on the connection proves the delivery. */
 void	caller_confirm(struct caller *);
+/* Ends CALLER_STOPPED; a retry shows that the response was not taken. */
+void	caller_settle(struct caller *, bool is_retried);
 /* Notices a disconnect that the event loop has not seen yet. */
 void	caller_probe(struct caller *);
 void	caller_tick(struct caller *);

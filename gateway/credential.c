@@ -11,9 +11,8 @@
 #include "common/mem.h"
 #include "gateway/gateway.h"
 
-/* Removes each parameter of that name; returns the first value, or NULL. */
-static char *
-take_parameter(char *url, const char *name)
+char *
+url_take_parameter(char *url, const char *name)
 {
 	const size_t	 name_len = strlen(name);
 	char		*at = strchr(url, '?'), *value = NULL;
@@ -57,12 +56,12 @@ credential_take(struct evhttp_request *request, char *url)
 	    "X-Amz-Region-Set", "X-Amz-Security-Token", "X-Amz-Signature",
 	    "X-Amz-SignedHeaders" };
 	const char	*header = header_key(request), *scope;
-	char		*google = take_parameter(url, "key"), *key;
-	char		*aws = take_parameter(url, "X-Amz-Credential");
+	char		*google = url_take_parameter(url, "key"), *key;
+	char		*aws = url_take_parameter(url, "X-Amz-Credential");
 	size_t		 i;
 
 	for (i = 0; i < sizeof(presigned) / sizeof(*presigned); i++)
-		mem_free(take_parameter(url, presigned[i]));
+		mem_free(url_take_parameter(url, presigned[i]));
 	if (header != NULL && strncasecmp(header, "AWS4-", 5) == 0 &&
 	    (scope = strstr(header, "Credential=")) != NULL)
 		key = access_key_id(scope + strlen("Credential="));

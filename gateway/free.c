@@ -46,8 +46,8 @@ free_send(struct call *c)
 	spool_free(&c->order.spool);
 }
 
-static void
-forward(struct call *c, const char *poll_url)
+void
+free_forward(struct call *c, const char *poll_url)
 {
 	if (order_pack(&c->order, c->caller.request, &c->route, c->token,
 	    poll_url) == 0)
@@ -80,7 +80,7 @@ forward_by_number(struct call *c, const PGresult *res)
 	}
 	mem_free(bare);
 	c->route.bare = url;
-	forward(c, db_text(res, 0, "poll_url"));
+	free_forward(c, db_text(res, 0, "poll_url"));
 }
 
 /* A DELETE may also remove a finished result, so the poll worker sends it. */
@@ -140,7 +140,7 @@ on_authorized(void *arg, const PGresult *res)
 		caller_fail(&c->caller, 404, "no_such_request", "The task was "
 		    "purged.");
 	else
-		forward(c, db_text(res, 0, "poll_url"));
+		free_forward(c, db_text(res, 0, "poll_url"));
 }
 
 void
@@ -148,7 +148,7 @@ free_begin(struct call *c)
 {
 	if (!upload_begin(c) && c->order.object == NULL &&
 	    buf_left(&c->order.words) == 0)
-		forward(c, NULL);
+		free_forward(c, NULL);
 	else
 		call_move(c, CALL_ADMIT);
 }

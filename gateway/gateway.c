@@ -96,7 +96,7 @@ on_tick(evutil_socket_t fd, short what, void *arg)
 		leave(g);
 	else if (health_tick() || mono_is_set(g->end_at) ||
 	    !TAILQ_EMPTY(&g->calls) || !LIST_EMPTY(&g->passes) ||
-	    buf_left(&g->objects) > 0)
+	    buf_left(&g->objects) > 0 || buf_left(&g->refusals) > 0)
 		g->busy_at = mono_now();
 	else if (!g->is_draining)
 		(void)event_del(g->ev_tick);
@@ -203,6 +203,7 @@ gateway_end(void *arg)
 	event_free(g->ev_drain);
 	event_free(g->ev_end);
 	buf_done(&g->objects);
+	buf_done(&g->refusals);
 }
 
 int
@@ -290,11 +291,13 @@ gateway_prepare(struct gateway *g, struct cli *cli, const struct conf *conf,
 	TAILQ_INIT(&g->calls);
 	LIST_INIT(&g->passes);
 	buf_init(&g->objects, OBJECTS_MAX);
+	buf_init(&g->refusals, OBJECTS_MAX);
 	g->cli = *cli;
 	g->conf = conf;
 	g->files = mem_printf("%s/artifacts", conf->state_dir);
 	g->bodies = mem_printf("%s/" BODIES_DIR, conf->state_dir);
-	if (g->files == NULL || g->bodies == NULL || route_open(g) != 0)
+	if (g->files == NULL || g->bodies == NULL || route_open(g) != 0 ||
+	    keys_read_vendors(g) != 0)
 		return EXIT_CODE_FAILED;
 	if (!keys_read(g) && !is_reload)
 		return EXIT_CODE_FAILED;

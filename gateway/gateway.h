@@ -70,6 +70,9 @@ struct gateway {
 	char			 address[512];
 	struct buf		 objects;	/* ",{...}" for call_own() */
 	size_t			 objects_sent;
+	struct buf		 refusals;	/* the same for run_refused() */
+	size_t			 refusals_sent;
+	char			(*vendor_keys)[SHA256_TEXT];	/* by kind */
 	int			 polled;	/* calls in the last poll */
 	bool			 misses_calls;	/* it lacked some rows */
 
@@ -112,6 +115,9 @@ int	 gateway_serve(struct gateway *, struct service *, bool is_reload);
 /* Strips url of credentials.  The key or "", to be freed; NULL: no memory. */
 char	*credential_take(struct evhttp_request *, char *url);
 
+/* Removes each parameter of that name; returns the first value, or NULL. */
+char	*url_take_parameter(char *url, const char *name);
+
 /* keys.c */
 
 enum key_check { KEY_VALID, KEY_UNKNOWN, KEY_TOO_NEW };
@@ -126,6 +132,11 @@ void		 keys_publish(const struct gateway *);
 /* KEY_TOO_NEW: only a newer server can serve it. */
 enum key_check	 keys_check(const struct gateway *, const char *key,
 		    char ret_client[CLIENT_MAX]);
+/* With gateway.owner, reads the digests of the vendors' keys; 0, PO_ENOMEM. */
+int		 keys_read_vendors(struct gateway *);
+/* A kind under the URL's prefix whose vendor has this key, or NULL. */
+const struct conf_kind	*keys_find_vendor(const struct gateway *,
+		    const char *key, const char *url);
 
 /* health.c */
 bool		 health_take(struct gateway *, struct evhttp_request *);
@@ -152,6 +163,8 @@ const char	*header_find(struct evhttp_request *, const char *name);
 const char	*header_encoding(struct evhttp_request *);
 /* The value of the header that has the client's key, or NULL. */
 const char	*header_key(struct evhttp_request *);
+/* Whether an SDK says that it sends this request a second time. */
+bool	 header_marks_retry(struct evhttp_request *);
 bool	 header_is_key(const char *name);
 bool	 header_is_hop(const char *name, size_t len);
 /* Whether a request header goes to the provider along with our key. */
@@ -223,6 +236,7 @@ struct route {
 	struct served_url	 url;		/* borrows bare */
 	size_t			 base_len;	/* in the caller's URL */
 	bool			 is_prefixed;	/* the URL names the account */
+	bool			 is_unlisted;	/* see run_pass.c */
 };
 
 struct route_query {
@@ -292,7 +306,9 @@ struct order {
 	char		*object;	/* the id in the URL */
 	char		*key;		/* the task's dedupe key */
 	char		*customer;
-	char		 print[SHA256_TEXT];	/* the same when sent again */
+	char		 print[SHA256_TEXT];	/* these two: identity.c */
+	char		 identity[SHA256_TEXT];
+	char		 digest[SHA256_TEXT];	/* of a file as the body */
 	bool		 is_stream;
 };
 
@@ -310,17 +326,14 @@ int	 order_read(struct order *, struct evhttp_request *,
 int	 order_read_json(struct order *, struct evhttp_request *);
 /* With PO_EPERM, model is one that the request names and its kind excludes. */
 int	 order_check_models(struct order *, const struct route *);
-/* Sets print. */
-int	 order_fingerprint(struct order *, struct evhttp_request *,
-	    const char *bare_url, const char *client);
-/* order_fit() adds what a task needs, except for print. */
+/* order_fit() adds what a task needs, except for the digests. */
 int	 order_fit(struct order *, struct evhttp_request *,
 	    const struct route *, const char *client,
 	    const char *default_customer);
 /* order_pack() moves the request into the envelope; poll_url may be NULL. */
 int	 order_pack(struct order *, struct evhttp_request *,
 	    const struct route *, const char *token, const char *poll_url);
-/* order_done() leaves print, is_stream and the spool, and may be repeated. */
+/* order_done() leaves the digests, is_stream and the spool; it may recur. */
 void	 order_done(struct order *);
 
 /* pass.c: calls that are no tasks */

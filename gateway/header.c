@@ -1,6 +1,7 @@
 /*
  * header.c - which HTTP headers pass through the gateway.
  */
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -52,6 +53,19 @@ header_key(struct evhttp_request *request)
 	while (*name != NULL && header_find(request, *name) == NULL)
 		name++;
 	return *name != NULL ? header_find(request, *name) : NULL;
+}
+
+/* The SDKs of OpenAI, Anthropic and Groq count retries, and AWS's attempts. */
+bool
+header_marks_retry(struct evhttp_request *request)
+{
+	const char	*count = header_find(request,
+			    "x-stainless-retry-count");
+	const char	*aws = header_find(request, "amz-sdk-request");
+
+	return (count != NULL && *count >= '1' && *count <= '9') ||
+	    (aws != NULL && (aws = strstr(aws, "attempt=")) != NULL &&
+	    strtol(aws + 8, NULL, 10) > 1);
 }
 
 bool

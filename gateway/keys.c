@@ -11,9 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/err.h"
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/process/secret.h"
 #include "gateway/gateway.h"
 
 #define MARKER	"gateway" ACCOUNTS_MARKER
@@ -120,4 +122,47 @@ keys_check(const struct gateway *g, const char *key, char ret[CLIENT_MAX])
 		return KEY_UNKNOWN;
 	(void)snprintf(ret, CLIENT_MAX, "%.12s", hash);
 	return KEY_VALID;
+}
+
+/* The monitor erases each key before it forks a server. */
+int
+keys_read_vendors(struct gateway *g)
+{
+	const struct conf	*conf = g->conf;
+	char			*path, *key;
+	size_t			 len;
+
+	if (conf->gateway.owner == NULL)
+		return 0;
+	if ((g->vendor_keys = mem_array(conf->nkinds + 1, SHA256_TEXT)) == NULL)
+		return PO_ENOMEM;
+	for (size_t i = 0; i < conf->nkinds; i++) {
+		if (conf->kinds[i].account != &conf->kinds[i])
+			continue;
+		path = conf_secret_path(conf, conf->kinds[i].provider);
+		if (path != NULL && access(path, F_OK) == 0 &&
+		    confine_read_secret(path, &key, &len) == 0) {
+			(void)sha256_text(key, len, g->vendor_keys[i]);
+			mem_free_secret(key, len);
+		}
+		mem_free(path);
+	}
+	return 0;
+}
+
+const struct conf_kind *
+keys_find_vendor(const struct gateway *g, const char *key, const char *url)
+{
+	const struct conf_kind	*kinds = g->conf->kinds;
+	char			 hash[SHA256_TEXT];
+
+	if (strchr(key, ' ') != NULL)	/* "Bearer", "Token", "Key" */
+		key = strrchr(key, ' ') + 1;
+	if (g->vendor_keys == NULL || sha256_text(key, strlen(key), hash) != 0)
+		return NULL;
+	for (size_t i = 0; i < g->conf->nkinds; i++)
+		if (strcmp(hash, g->vendor_keys[i]) == 0 &&
+		    conf_has_prefix(g->conf, &kinds[i], url))
+			return &kinds[i];
+	return NULL;
 }

@@ -28,6 +28,7 @@
  *   RUN_TAKE ---> QUEUE ---> RELAY           a new upload is sent
  *      RELAY ---> RUN_SAVE                   and its response is saved
  *   RUN_TAKE                                 a saved upload is replayed
+ *   RUN_PASS ---> QUEUE ---> RELAY           --pass allows its path
  *   RUN_REPORT                               a request for the run's own URL
  *
  * Each transaction is built from the current state of the list.  It reports
@@ -42,7 +43,7 @@
 
 enum {
 	ADMIT_MS = 15000,	/* a caller waits that long for the database */
-	UNREPORTED_MS = 2000,	/* less than a lease; see call_open() */
+	UNREPORTED_MS = 2000,	/* less than a lease; see call_admit() */
 	LANE_BYTES = 2 << 20	/* a transaction takes no call after so many */
 };
 
@@ -202,6 +203,7 @@ life_fill(void *arg)
 	    mono_diff_ms(g->now, g->renew_at) > UNREPORTED_MS)
 		roster_lease(g);
 	run_closes(g);
+	count_send(g);
 	if (g->is_flush_due) {
 		roster_closes(g);
 		roster_objects(g);
@@ -223,16 +225,21 @@ life_tick(struct gateway *g)
 	for (c = TAILQ_FIRST(&g->calls); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, entry);
 		caller_tick(&c->caller);
+		if (mono_is_set(g->end_at))
+			caller_settle(&c->caller, false);
 		if (c->replay.owner_end > 0 &&
 		    mono_diff_ms(now, c->replay.owned_at) > ADMIT_MS)
 			replay_release(c);
 		if (steps[c->state].tick != NULL)
 			steps[c->state].tick(c);
 		if (caller_is_over(&c->caller) && c->id[0] == '\0' &&
-		    !steps[c->state].is_busy && c->run.slot == SLOT_NONE)
+		    !steps[c->state].is_busy && c->run.slot == SLOT_NONE) {
+			count_refusal(c);
 			call_free(c);
+		}
 	}
-	if (!TAILQ_EMPTY(&g->calls) || buf_left(&g->objects) > 0)
+	if (!TAILQ_EMPTY(&g->calls) || buf_left(&g->objects) > 0 ||
+	    buf_left(&g->refusals) > 0)
 		call_flush(g);
 }
 

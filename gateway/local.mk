@@ -24,6 +24,7 @@ libgateway_a_SOURCES = \
 	gateway/gateway.h \
 	gateway/header.c \
 	gateway/health.c \
+	gateway/identity.c \
 	gateway/intake.c \
 	gateway/keys.c \
 	gateway/lane.c \
@@ -36,13 +37,15 @@ libgateway_a_SOURCES = \
 	gateway/relay.c \
 	gateway/replay.c \
 	gateway/request.c \
+	gateway/resumable.c \
 	gateway/roster.c \
 	gateway/route.c \
 	gateway/spool.c \
 	gateway/spool.h \
 	gateway/run.c \
 	gateway/run.h \
-	gateway/run_print.c \
+	gateway/run_count.c \
+	gateway/run_pass.c \
 	gateway/run_report.c \
 	gateway/run_upload.c \
 	gateway/stop.c \

@@ -53,6 +53,7 @@ unload(struct gateway *g, struct conf *conf)
 	if (g != NULL) {
 		mem_free(g->clients.list);
 		mem_free(g->served);
+		mem_free(g->vendor_keys);
 		mem_free(g->files);
 		mem_free(g->bodies);
 	}

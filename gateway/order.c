@@ -179,6 +179,8 @@ order_read(struct order *o, struct evhttp_request *request,
 		return rc == 0 && r->url.what == SERVED_SUBMIT ? PO_EINVAL : rc;
 	if (body == NULL)
 		return PO_ENOMEM;
+	if (forward_is_upload(r->bare, &r->url))
+		return sha256_text(body, len, o->digest);
 	if ((rc = read_body(o, header_find(request, "Content-Type"), body, len,
 	    r)) != 0)
 		return rc;
@@ -261,32 +263,6 @@ order_check_models(struct order *o, const struct route *r)
 		mem_free(name);
 	}
 	return rc;
-}
-
-/*
- * A retry differs in its form boundary and in headers such as the retry count.
- * Beta headers count, since they change what the body means.
- */
-int
-order_fingerprint(struct order *o, struct evhttp_request *request,
-    const char *url, const char *client)
-{
-	const struct evkeyval	*h;
-	struct evp_md_ctx_st	*sum = NULL;
-	size_t			 len;
-	int			 rc = sha256_new(&sum);
-
-	if (rc < 0)
-		return rc;
-	sha256_add(sum, client, strlen(client) + 1);
-	sha256_add(sum, url, strlen(url) + 1);
-	sha256_add(sum, buf_head(&o->body), buf_left(&o->body));
-	TAILQ_FOREACH(h, evhttp_request_get_input_headers(request), next)
-		if (strcasecmp(h->key, "x-payonce-kind") == 0 ||
-		    ((len = strlen(h->key)) > 5 &&
-		    strcasecmp(h->key + len - 5, "-beta") == 0))
-			sha256_add(sum, h->value, strlen(h->value) + 1);
-	return sha256_end(&sum, o->print);
 }
 
 static bool
@@ -433,8 +409,9 @@ order_pack(struct order *o, struct evhttp_request *request,
 	if (body == NULL)
 		return PO_ENOMEM;
 	buf_init(&o->envelope, FORWARD_MAX);
-	rc = buf_printf(&o->envelope, "%c %s %.*s %s %s\n", FORWARD_WAITING,
-	    token, poll_url != NULL ? (int)url_origin_len(poll_url) : 1,
+	rc = buf_printf(&o->envelope, "%c %s %.*s %s %s\n", r->is_unlisted ?
+	    FORWARD_UNLISTED : FORWARD_WAITING, token,
+	    poll_url != NULL ? (int)url_origin_len(poll_url) : 1,
 	    poll_url != NULL ? poll_url : "-", gateway_method(request),
 	    r->bare);
 	if (rc == 0)

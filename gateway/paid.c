@@ -79,7 +79,8 @@ send_open(struct call *c, const char *input)
 				    buf_text(&o->words) : "",
 				    c->token, c->route.kind->prefix,
 				    buf_text(&o->rivals),
-				    c->route.is_prefixed ? "t" : "f" };
+				    c->route.is_prefixed ? "t" : "f",
+				    o->identity };
 
 	/* Its client may have given up, and its retry may have overtaken it. */
 	caller_probe(&c->caller);
@@ -90,11 +91,11 @@ send_open(struct call *c, const char *input)
 	(void)snprintf(waited, sizeof(waited), "%d",
 	    (int)mono_diff_ms(g->now, c->arrived_at));
 	memcpy(c->paid.holder, g->number, sizeof(c->paid.holder));
-	call_send(c, "SELECT * FROM payonce.call_open($1, $2, $3, "
+	call_send(c, "SELECT * FROM payonce.call_admit($1, $2, $3, "
 	    "CASE $15 WHEN '' THEN $4 ELSE payonce.call_fingerprint($4, $5, "
 	    "$14, string_to_array($15, ' '), $16) END, "
 	    "$5, $6, $7, $8, $9, $10, $11, string_to_array($12, ' '), $13, "
-	    "$17)", 16, params, &o->envelope, on_admitted);
+	    "$18, $17)", 17, params, &o->envelope, on_admitted);
 }
 
 /* A retry of a large call attaches without storing its body again. */
@@ -166,6 +167,14 @@ is_blocked(const PGresult *res, int row)
 	return text_is_same(db_text(res, row, "status"), "PENDING") &&
 	    (text_is_same(reason, "budget") ||
 	    text_is_same(reason, "kind_held"));
+}
+
+void
+paid_defer(struct call *c)
+{
+	answer_add_header(c->caller.request, "Retry-After", HOLD_RETRY);
+	caller_fail(&c->caller, 503, "kind_held", "The last attempt failed, "
+	    "and nothing is sent until the provider is back. Retry.");
 }
 
 void

@@ -34,7 +34,7 @@ refuse_route(struct call *c, const struct route_query *q, enum route_result why)
 {
 	struct buf	 b;
 
-	if (send_models(c))
+	if (send_models(c) || (why == ROUTE_NO_PATH && unlisted_begin(c)))
 		return;
 	buf_init(&b, 1 << 16);
 	routes_explain(c->gateway, q, why, &b);
@@ -80,16 +80,41 @@ preferred_wait_ms(struct evhttp_request *request)
 	return (int64_t)seconds * 1000;
 }
 
-/* A client closes before it retries, but both can arrive in one turn. */
+static bool
+is_twin(const struct call *a, const struct call *b)
+{
+	return a != b && a->state != CALL_READ &&
+	    strcmp(a->order.identity, b->order.identity) == 0;
+}
+
+/*
+ * A client closes before it retries, but both can arrive in one turn.  If it
+ * had taken the stop reason, only a marked retry gets that response again: the
+ * newest, since the earlier ones were followed by further samples.
+ */
 static void
 probe_twins(const struct call *new)
 {
-	struct call	*c;
+	struct call	*c, *newest = NULL;
+	bool		 is_retry = header_marks_retry(new->caller.request);
 
-	TAILQ_FOREACH(c, &new->gateway->calls, entry)
-		if (c != new && c->state != CALL_READ &&
-		    strcmp(c->order.print, new->order.print) == 0)
-			caller_probe(&c->caller);
+	TAILQ_FOREACH(c, &new->gateway->calls, entry) {
+		if (!is_twin(c, new))
+			continue;
+		caller_probe(&c->caller);
+		if (strcmp(c->run.attempt, new->run.attempt) != 0)
+			continue;
+		/* The retry has an original that got nothing. */
+		is_retry &= c->caller.state != CALLER_UNDELIVERED &&
+		    c->caller.status < 400;
+		if (c->caller.state != CALLER_STOPPED)
+			continue;
+		if (newest != NULL)
+			caller_settle(&newest->caller, false);
+		newest = c;
+	}
+	if (newest != NULL)
+		caller_settle(&newest->caller, is_retry);
 }
 
 static int
@@ -103,11 +128,7 @@ prepare_paid(struct call *c)
 
 	buf_init(&o->rivals, GATEWAY_INPUT_MAX);
 	rc = order_fit(o, c->caller.request, &c->route, c->client, customer);
-	/* A named call without a key of its own has only the run's print. */
-	if (rc == 0 && (c->run.name[0] == '\0' || o->key != NULL))
-		rc = order_fingerprint(o, c->caller.request, c->route.bare,
-		    c->client);
-	if (rc != 0 || (rc = run_print(c)) != 0 ||
+	if (rc != 0 || (rc = identity_compute(c)) != 0 ||
 	    (rc = route_put_rivals(c->gateway, &c->route, &o->rivals)) != 0 ||
 	    (rc = order_pack(o, c->caller.request, &c->route, c->token,
 	    NULL)) != 0)
@@ -188,6 +209,10 @@ proceed_provider_call(struct call *c)
 	    !conf_client_allows(c->rights, c->route.kind->name))
 		caller_fail(&c->caller, 403, "forbidden", "This client may not "
 		    "use the kind for this path and model.");
+	else if (c->key_kind != NULL &&
+	    c->key_kind->account != c->route.kind->account)
+		caller_fail(&c->caller, 401, "no_such_client", "That is the "
+		    "key of another vendor.");
 	else if (c->route.url.what != SERVED_SUBMIT) {
 		c->type = CALL_FREE;
 		free_begin(c);

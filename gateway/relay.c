@@ -1,6 +1,7 @@
 /*
  * relay.c - one process for each free request.  It alone reads the provider's
- * key, and it sends only what the provider file lists as free.
+ * key, and it sends only what the provider file lists as free, or what
+ * gateway.owner passes on.
  *
  * The server passes three descriptors to the monitor: a file with the
  * request, a memory file for the recording, and a socket on which the relay
@@ -209,7 +210,8 @@ relay_run(const struct conf *conf, const struct relay_order *order)
 	body_init(&r.call.body, NULL, 0, 0);
 	if (lseek(r.fds[FD_REQUEST], (off_t)order->body_len, SEEK_SET) == -1 ||
 	    fd_read_all(r.fds[FD_REQUEST], FORWARD_MAX, &envelope, &len) != 0 ||
-	    forward_parse(envelope, len, &r.request) != 0)
+	    forward_parse(envelope, len, &r.request) != 0 ||
+	    (r.request.mode == FORWARD_UNLISTED && conf->gateway.owner == NULL))
 		_exit(EXIT_CODE_FAILED);
 	r.request.rest_fd = r.fds[FD_REQUEST];
 	r.request.rest_len = order->body_len;

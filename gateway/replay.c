@@ -71,7 +71,8 @@ add_headers(struct call *c, const struct recording_info *info)
 		name = strsep(&value, ":");
 		if (value != NULL && !header_is_hop(name, strlen(name)) &&
 		    strcasecmp(name, "Content-Length") != 0 &&
-		    strcasecmp(name, "Content-Encoding") != 0)
+		    strcasecmp(name, "Content-Encoding") != 0 &&
+		    !resumable_redirect(c, name, value))
 			answer_add_header(c->caller.request, name,
 			    value + strspn(value, " \t"));
 	}
@@ -110,16 +111,20 @@ redirect_urls(const struct call *c, const struct recording_info *info)
 /*
  * Only the first caller sees a response with an unknown outcome.  A retry waits
  * for the row, which has a recovered result or says that the task is parked.
+ * One for which the task was bought again is the first caller of that attempt.
  */
 static bool
 start(struct call *c, const struct recording_info *info, bool is_ended)
 {
 	struct evbuffer	*body;
 	int64_t		 length = -1;
+	const bool	 is_late = c->paid.is_attached &&
+			    !(c->run.rebought_attempt > 0 &&
+			    c->replay.attempt > c->run.rebought_attempt);
 
 	if (info->state == RECORDING_PENDING || (info->state == RECORDING_LIVE ?
-	    c->replay.is_abandoned && c->paid.is_attached : !is_ended) ||
-	    (c->paid.is_attached && info->state > RECORDING_COMPLETE) ||
+	    c->replay.is_abandoned && is_late : !is_ended) ||
+	    (is_late && info->state > RECORDING_COMPLETE) ||
 	    !add_headers(c, info))
 		return false;
 	if (info->state == RECORDING_UNKNOWN)
@@ -165,6 +170,9 @@ pump(struct call *c)
 	struct stat		 st;
 	bool			 is_ended;
 
+	/* Writing to a client that has closed would hide what it has read. */
+	if (c->caller.has_stop && caller_is_open(&c->caller))
+		caller_probe(&c->caller);
 	/* The size first: the status line is written before the last bytes. */
 	if (!caller_is_open(&c->caller) || fstat(c->replay.fd, &st) == -1 ||
 	    !recording_read(c->replay.fd, &info) ||
@@ -181,6 +189,8 @@ pump(struct call *c)
 			caller_cut(&c->caller);
 			return;
 		}
+	c->caller.has_stop = info.stop_at > 0 &&
+	    c->replay.offset >= info.stop_at;
 	if (c->replay.offset < st.st_size ||
 	    (!is_ended && !c->replay.is_abandoned))
 		return;

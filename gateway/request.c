@@ -52,6 +52,7 @@ begin(struct call *c)
 	const char	*named = header_find(c->caller.request,
 			    "x-payonce-customer");
 
+	resumable_take_type(c);
 	if ((c->origin = origin_of(c)) == NULL)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
 	else if (named != NULL && c->rights != NULL &&
@@ -63,34 +64,57 @@ begin(struct call *c)
 		read_begin(c);
 }
 
-/* With KEY_VALID, the caller frees the URL without its credentials. */
+/* Who has sent a request. */
+struct sender {
+	char			 client[CLIENT_MAX];
+	const struct conf_kind	*key_kind;	/* see struct call */
+	char			*url;		/* without its credentials */
+};
+
+/*
+ * With KEY_VALID, the caller frees the URL.  In a run, a vendor's key stands
+ * for gateway.owner, but only at that vendor: a placeholder such as "none" must
+ * not open the others.
+ */
 static enum key_check
 authenticate(const struct gateway *g, struct evhttp_request *request,
-    char ret_client[CLIENT_MAX], char **ret_url)
+    const char *uri, const struct run_call *run, struct sender *ret)
 {
 	const char	*target = header_find(request, TARGET_HEADER);
-	char		*url = mem_strdup(target != NULL ? target :
-			    evhttp_request_get_uri(request));
+	char		*url = mem_strdup(target != NULL ? target : uri);
 	char		*key = url != NULL ? credential_take(request, url) :
 			    NULL;
-	enum key_check	 check = key != NULL ? keys_check(g, key, ret_client) :
+	enum key_check	 check = key != NULL ? keys_check(g, key, ret->client) :
 			    KEY_TOO_NEW;
 
+	ret->key_kind = check == KEY_UNKNOWN && run->name[0] != '\0' ?
+	    keys_find_vendor(g, key, url) : NULL;
+	if (ret->key_kind != NULL) {
+		(void)strlcpy(ret->client, g->conf->gateway.owner, CLIENT_MAX);
+		check = KEY_VALID;
+	}
 	mem_free(key);
 	if (check != KEY_VALID) {
 		mem_free(url);
 		url = NULL;
 	}
-	*ret_url = url;
+	ret->url = url;
 	return check;
 }
 
 static void
-refuse_key(struct evhttp_request *request, enum key_check check)
+refuse_key(struct gateway *g, struct evhttp_request *request,
+    const struct run_call *run, enum key_check check)
 {
+	if (check == KEY_UNKNOWN)
+		count_request(g, run, "", "no_such_client", "");
 	if (check == KEY_TOO_NEW)
 		answer_send_error(request, 503, "overloaded", "This connection "
 		    "is older than the key. Retry.");
+	else if (g->conf->gateway.owner != NULL && run->name[0] != '\0')
+		answer_send_error(request, 401, "no_such_client", "This is "
+		    "neither the key that `payonce run` has set, nor the "
+		    "vendor's key that it was given.");
 	else
 		answer_send_error(request, 401, "no_such_client", "The API key "
 		    "for payonce's gateway is what `payonce gateway --add "
@@ -101,28 +125,30 @@ static void
 make_call(struct gateway *g, struct evhttp_request *request,
     const struct run_call *run, struct spool **spool)
 {
-	char		 client[CLIENT_MAX], *url;
+	struct sender	 from;
 	struct call	*c;
 	struct route	 route = { 0 };
-	enum key_check	 check = authenticate(g, request, client, &url);
+	enum key_check	 check = authenticate(g, request,
+			    evhttp_request_get_uri(request), run, &from);
 
 	if (check != KEY_VALID)
-		refuse_key(request, check);
+		refuse_key(g, request, run, check);
 	else if (header_find(request, TARGET_HEADER) == NULL &&
 	    is_passed(g, request, *spool, &route))
 		pass_begin(g, request, &route, spool);
-	else if ((c = call_new(g, request, client, replay_pump)) == NULL)
+	else if ((c = call_new(g, request, from.client, replay_pump)) == NULL)
 		evhttp_send_reply(request, 503, NULL, NULL);
 	else {
 		c->run = *run;
-		c->url = url;
+		c->url = from.url;
+		c->key_kind = from.key_kind;
 		c->order.spool = *spool;
-		url = NULL;
+		from.url = NULL;
 		*spool = NULL;
 		begin(c);
 	}
 	route_done(&route);
-	mem_free(url);
+	mem_free(from.url);
 }
 
 static bool
@@ -165,16 +191,22 @@ request_receive(struct gateway *g, struct evhttp_request *request,
 	const struct intake_rules	 rules = { .handler = handler,
 	    .is_in_memory = is_callback(request), .max = is_callback(request) ?
 	    GATEWAY_WHOLE_MAX : FORWARD_BODY_MAX };
-	char				 client[CLIENT_MAX], *url = NULL;
+	const char			*uri = evhttp_request_get_uri(request);
+	const char			*rest;
+	struct sender			 from = { .url = NULL };
+	struct run_call			 run;
 	enum key_check			 check = KEY_VALID;
 
-	if (!rules.is_in_memory && !intake_is_short(request))
-		check = authenticate(g, request, client, &url);
-	mem_free(url);
+	if (!rules.is_in_memory && !intake_is_short(request)) {
+		rest = run_parse(g, uri, &run);
+		check = authenticate(g, request, rest != NULL ? rest : uri,
+		    &run, &from);
+	}
+	mem_free(from.url);
 	if (check == KEY_VALID)
 		intake_begin(g, request, &rules);
 	else {
 		intake_skip(request);
-		refuse_key(request, check);
+		refuse_key(g, request, &run, check);
 	}
 }

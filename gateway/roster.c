@@ -193,11 +193,8 @@ defer_resend(struct call *c, const PGresult *res, int row)
 {
 	(void)res;
 	(void)row;
-	if (c->caller.state != CALLER_WAITING)
-		return;
-	answer_add_header(c->caller.request, "Retry-After", HOLD_RETRY);
-	caller_fail(&c->caller, 503, "kind_held", "The last attempt failed, "
-	    "and nothing is sent until the provider is back. Retry.");
+	if (c->caller.state == CALLER_WAITING)
+		paid_defer(c);
 }
 
 static void
@@ -219,9 +216,12 @@ roster_resends(struct gateway *g)
 		batch_add(g->batch, "SELECT * FROM payonce.call_resend($1, "
 		    "$2)", 2, (const char *[]){ g->number, buf_text(&ids) },
 		    NULL, on_resends, g);
-	TAILQ_FOREACH(c, &g->calls, entry)
+	TAILQ_FOREACH(c, &g->calls, entry) {
+		if (wants_resend(c))
+			run_rebuy(c);
 		if (c->state == CALL_RESEND)
 			call_move(c, CALL_AWAIT);
+	}
 	buf_done(&ids);
 }
 

@@ -13,8 +13,6 @@
 #define RUN_PREFIX	"/run/"
 
 enum { LIST_MAX = 16 << 20 };
-/* The arrays of payonce.run_close(). */
-enum { RECEIVED, GOT_ERROR, LEFT, STILL_OPEN, LISTS };
 
 static bool
 is_account(const struct conf *conf, const char *url)
@@ -44,30 +42,51 @@ take_segment(const char **at, char ret[RUN_NAME_MAX + 1])
 	return is_valid;
 }
 
-bool
-run_split(const struct gateway *g, struct evhttp_request *request,
-    struct run_call *ret)
+const char *
+run_parse(const struct gateway *g, const char *uri, struct run_call *ret)
 {
-	const char	*uri = evhttp_request_get_uri(request), *at = uri;
-	const char	*attempt;
+	const char	*at;
 
 	*ret = (struct run_call){ .step = RUN_NONE };
 	if (strncmp(uri, RUN_PREFIX, strlen(RUN_PREFIX)) != 0 ||
 	    is_account(g->conf, uri))
-		return true;
-	at += strlen(RUN_PREFIX) - 1;
-	attempt = take_segment(&at, ret->name) ? at : NULL;
+		return uri;
+	at = uri + strlen(RUN_PREFIX) - 1;
 	/* With the attempt left out, all reruns would be the same attempt. */
-	if (attempt == NULL || is_account(g->conf, attempt) ||
-	    !take_segment(&at, ret->attempt)) {
+	return take_segment(&at, ret->name) && !is_account(g->conf, at) &&
+	    take_segment(&at, ret->attempt) ? at : NULL;
+}
+
+bool
+run_split(const struct gateway *g, struct evhttp_request *request,
+    struct run_call *ret)
+{
+	const char	*uri = evhttp_request_get_uri(request);
+	const char	*rest = run_parse(g, uri, ret);
+
+	if (rest == NULL)
 		answer_send_error(request, 400, "bad_input", "A run's base URL "
 		    "is /run/NAME/ATTEMPT/ACCOUNT, where ATTEMPT is new at "
 		    "each start. NAME and ATTEMPT are 1 to 200 bytes of UTF-8, "
 		    "percent-encoded.");
-		return false;
-	}
-	memmove((char *)(uintptr_t)uri, at, strlen(at) + 1);
-	return true;
+	else
+		memmove((char *)(uintptr_t)uri, rest, strlen(rest) + 1);
+	return rest != NULL;
+}
+
+/* The program has ended, so none of its callers will retry. */
+static void
+settle_callers(const struct call *report)
+{
+	struct call	*c;
+
+	TAILQ_FOREACH(c, &report->gateway->calls, entry)
+		if (c->state != CALL_READ &&
+		    strcmp(c->run.attempt, report->run.attempt) == 0 &&
+		    strcmp(c->client, report->client) == 0) {
+			caller_probe(&c->caller);
+			caller_settle(&c->caller, false);
+		}
 }
 
 bool
@@ -75,6 +94,8 @@ run_begin(struct call *c)
 {
 	if (c->run.name[0] == '\0' || (c->url[0] != '\0' && c->url[0] != '?'))
 		return false;
+	if (strcmp(c->url, "?settled") == 0)
+		settle_callers(c);
 	c->run.step = RUN_REPORT;
 	call_move(c, CALL_ADMIT);
 	return true;
@@ -121,7 +142,8 @@ take(struct call *c)
 	const char	*params[] = { g->number, g->host, c->client, r->name,
 			    r->attempt, r->print, c->route.kind->prefix,
 			    c->route.kind->name, c->type == CALL_PAID ?
-			    c->order.key : NULL, waited, r->token };
+			    c->order.key : NULL, waited, r->token, r->identity,
+			    provider_base(c->route.kind->account->api) };
 
 	/* Its client may have given up, and its retry may have overtaken it. */
 	caller_probe(&c->caller);
@@ -133,8 +155,9 @@ take(struct call *c)
 	memcpy(r->holder, g->number, sizeof(r->holder));
 	(void)snprintf(waited, sizeof(waited), "%d",
 	    (int)mono_diff_ms(g->now, c->arrived_at));
-	call_send(c, "SELECT * FROM payonce.run_take($1, $2, $3, $4, "
-	    "$5, $6, $7, $8, $9, $10, $11)", 11, params, NULL, on_taken);
+	call_send(c, "SELECT * FROM payonce.run_admit($1, $2, $3, $4, "
+	    "$5, $6, $7, $8, $9, $10, $11, $12, $13)", 13,
+	    params, NULL, on_taken);
 }
 
 void
@@ -144,27 +167,42 @@ run_admit(struct call *c)
 		take(c);
 	else if (c->run.step == RUN_SAVE)
 		upload_save(c);
+	else if (c->run.step == RUN_PASS)
+		unlisted_admit(c);
 	else
 		report_admit(c);
 }
 
 /*
- * The list that an open slot belongs in, or LISTS.  An error is not waited for
- * until it is delivered: the SDK's retry must find the slot closed.
+ * What payonce.run_settle() is to hear of an open slot, or NULL.  An error is
+ * not waited for until it is delivered: the SDK's retry must find the slot
+ * closed.
  */
-static int
-list_of(const struct call *c)
+static const char *
+state_of(const struct call *c)
 {
 	const enum caller_state	 state = c->caller.state;
 
 	if (state == CALLER_UNDELIVERED)
-		return LEFT;
+		return "left";
 	if (state >= CALLER_FLUSHING && c->caller.status >= 400)
-		return GOT_ERROR;
+		return "error";
 	if (state == CALLER_DELIVERED)
-		return RECEIVED;
-	return strcmp(c->run.holder, c->gateway->number) != 0 ? STILL_OPEN :
-	    LISTS;
+		return "received";
+	return strcmp(c->run.holder, c->gateway->number) != 0 ? "open" : NULL;
+}
+
+static int
+put_slot(const struct call *c, const char *state, struct buf *list)
+{
+	int	 rc = buf_printf(list, "%c{\"token\":\"%s\",\"state\":\"%s\"",
+		    buf_left(list) > 0 ? ',' : '[', c->run.token, state);
+
+	if (rc == 0 && c->id[0] != '\0' && mono_is_set(c->caller.written_at))
+		rc = buf_printf(list, ",\"task\":%s,\"age_ms\":%.3f", c->task,
+		    (double)(c->gateway->now.ns - c->caller.written_at.ns) /
+		    1e6);
+	return rc == 0 ? buf_putc(list, '}') : rc;
 }
 
 static void
@@ -186,28 +224,53 @@ on_closed(void *arg, const PGresult *res)
 void
 run_closes(struct gateway *g)
 {
-	struct buf	 lists[LISTS];
-	const char	*params[1 + LISTS] = { g->number };
+	struct buf	 list;
 	struct call	*c;
-	bool		 is_due = false;
-	int		 i;
+	const char	*state;
 
-	for (i = 0; i < LISTS; i++)
-		buf_init(&lists[i], LIST_MAX);
+	buf_init(&list, LIST_MAX);
 	TAILQ_FOREACH(c, &g->calls, entry) {
-		if (c->run.slot != SLOT_OPEN || (i = list_of(c)) == LISTS)
+		if (c->run.slot != SLOT_OPEN || (state = state_of(c)) == NULL)
 			continue;
-		if (buf_printf(&lists[i], "%s%s", buf_left(&lists[i]) > 0 ?
-		    " " : "", c->run.token) != 0)
+		if (put_slot(c, state, &list) != 0)
 			fatalx("no memory for the list of calls");
-		c->run.slot = i == STILL_OPEN ? SLOT_RENEWING : SLOT_CLOSING;
-		is_due = true;
+		c->run.slot = strcmp(state, "open") == 0 ? SLOT_RENEWING :
+		    SLOT_CLOSING;
 	}
-	for (i = 0; i < LISTS; i++)
-		params[1 + i] = buf_text(&lists[i]);
-	if (is_due)
-		batch_add(g->batch, "SELECT payonce.run_close($1, $2, $3, $4, "
-		    "$5)", 1 + LISTS, params, NULL, on_closed, g);
-	for (i = 0; i < LISTS; i++)
-		buf_done(&lists[i]);
+	if (buf_left(&list) > 0)
+		batch_add(g->batch, "SELECT payonce.run_settle($1, "
+		    "($2 || ']')::json)", 2, (const char *[]){ g->number,
+		    buf_text(&list) }, NULL, on_closed, g);
+	buf_done(&list);
+}
+
+/* A call is freed only by a later transaction, since its caller was waiting. */
+static void
+on_rebuy(void *arg, const PGresult *res)
+{
+	struct call	*c = arg;
+	const char	*action = res != NULL ? db_text(res, 0, "action") : "";
+
+	if (c->caller.state != CALLER_WAITING || action == NULL)
+		return;
+	if (strcmp(action, "wait") == 0)
+		c->run.rebought_attempt = c->paid.parked_attempt;
+	else if (strcmp(action, "cut") == 0)
+		caller_cut(&c->caller);
+	else if (strcmp(action, "later") == 0)
+		paid_defer(c);
+	else	/* the transaction failed; ask again */
+		c->paid.parked_attempt = 0;
+}
+
+void
+run_rebuy(struct call *c)
+{
+	const bool	 is_retry = c->paid.is_attached &&
+			    c->run.rebought_attempt == 0;
+
+	if (c->run.slot != SLOT_NONE)
+		batch_add(c->gateway->batch, "SELECT payonce.run_rebuy($1, $2, "
+		    "$3) AS action", 3, (const char *[]){ c->run.token, c->task,
+		    is_retry ? "t" : "f" }, NULL, on_rebuy, c);
 }

@@ -12,22 +12,29 @@
 #include "gateway/gateway.h"
 
 /* What run_admit() sends next. */
-enum run_step { RUN_NONE, RUN_TAKE, RUN_SAVE, RUN_REPORT };
+enum run_step { RUN_NONE, RUN_TAKE, RUN_SAVE, RUN_PASS, RUN_REPORT };
 enum run_slot { SLOT_NONE, SLOT_OPEN, SLOT_RENEWING, SLOT_CLOSING };
 
 struct run_call {
 	char		 name[RUN_NAME_MAX + 1];	/* "": not in a run */
 	char		 attempt[RUN_NAME_MAX + 1];
-	char		 print[SHA256_TEXT];
+	char		 print[SHA256_TEXT];	/* these two: identity.c */
+	char		 identity[SHA256_TEXT];
 	enum run_step	 step;
 	enum run_slot	 slot;
 	char		 token[RECORDING_TOKEN];	/* of the slot */
 	char		 holder[ID_TEXT];	/* the lease that has it */
 	char		*upload;	/* the key of an upload to be saved */
+	char		*upload_type;	/* see resumable.c */
+	int64_t		 rebought_attempt; /* requeued for it; 0: none */
+	bool		 may_wait;	/* a report, for calls in flight */
 };
 
 /* run.c */
 
+/* The rest of a URI after its run, if it has one; NULL: it is malformed. */
+const char	*run_parse(const struct gateway *, const char *uri,
+		    struct run_call *ret);
 /* Removes the run from the request's URI.  False: it was refused. */
 bool	run_split(const struct gateway *, struct evhttp_request *,
 	    struct run_call *ret);
@@ -36,10 +43,24 @@ bool	run_begin(struct call *);
 void	run_admit(struct call *);
 /* Reports the slots whose callers are over, or whose lease was replaced. */
 void	run_closes(struct gateway *);
+/* Adds the statement that applies --rebuy-below to a call's parked task. */
+void	run_rebuy(struct call *);
 
-/* run_print.c: sets print from the order's body; 0 or PO_ENOMEM */
+/* run_count.c */
 
-int	run_print(struct call *);
+/* Counts a request for the report, if it is in a run.  client may be "". */
+void	count_request(struct gateway *, const struct run_call *,
+	    const char *client, const char *code, const char *path);
+/* Counts the call, once, if its caller got an error of ours. */
+void	count_refusal(struct call *);
+/* Adds the statement with all that were counted. */
+void	count_send(struct gateway *);
+
+/* run_pass.c */
+
+/* Takes a call without a route if --pass could allow it. */
+bool	unlisted_begin(struct call *);
+void	unlisted_admit(struct call *);
 
 /* run_report.c */
 

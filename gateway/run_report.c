@@ -1,14 +1,16 @@
 /*
  * run_report.c - GET and PUT /run/NAME/ATTEMPT: what an attempt has cost, which
- * accounts it can use, and the run's limit.
+ * accounts it can use, and what its user decides.
  */
 #include <string.h>
 
+#include "common/conf/runs.h"
+#include "common/err.h"
 #include "common/mem.h"
 #include "gateway/batch.h"
 #include "gateway/call.h"
 
-enum { SETTLE_MS = 1500, POLL_MS = 10 };
+enum { SETTLE_MS = 1500, POLL_MS = 10, PARAMETER_MAX = 1 << 20 };
 
 static bool
 has_chat(const struct gateway *g, const struct conf_kind *account)
@@ -38,6 +40,7 @@ send_report(struct call *c, const char *body)
 	const struct conf_kind	*k = conf->kinds;
 	struct evbuffer		*out = evbuffer_new();
 	const char		*comma = "";
+	struct buf		 sdks;
 
 	if (out == NULL)
 		return;
@@ -52,7 +55,13 @@ send_report(struct call *c, const char *body)
 		    "true" : "false");
 		comma = ", ";
 	}
-	(void)evbuffer_add_printf(out, "]}\n");
+	(void)evbuffer_add_printf(out, "]");
+	buf_init(&sdks, PARAMETER_MAX);
+	if (strcmp(c->url, "?sdks") == 0 && conf_put_sdks(conf, &sdks) == 0)
+		(void)evbuffer_add_printf(out, ", \"sdks\" : %s",
+		    buf_text(&sdks));
+	buf_done(&sdks);
+	(void)evbuffer_add_printf(out, "}\n");
 	caller_send_json(&c->caller, 200, out);
 	evbuffer_free(out);
 }
@@ -61,17 +70,62 @@ static void
 on_report(void *arg, const PGresult *res)
 {
 	struct call	*c = arg;
-	const int64_t	 waited_ms = mono_diff_ms(mono_now(), c->arrived_at);
 
 	call_move(c, CALL_ADMIT);
 	if (res == NULL || call_is_refused(c, res) ||
 	    !caller_is_open(&c->caller))
 		return;
-	if (db_bool(res, 0, "is_running") && strcmp(c->url, "?settled") == 0 &&
-	    waited_ms < SETTLE_MS)
-		c->due_at = mono_add_ms(mono_now(), POLL_MS + waited_ms / 2);
+	if (db_bool(res, 0, "is_running") && c->run.may_wait)
+		c->due_at = mono_add_ms(mono_now(), POLL_MS +
+		    mono_diff_ms(mono_now(), c->arrived_at) / 2);
 	else
 		send_report(c, db_text(res, 0, "body"));
+}
+
+static int
+put_pair(struct buf *out, const char *name, const char *value)
+{
+	return buf_printf(out, "%s\"%s\":", buf_left(out) > 1 ? "," : "",
+	    name) != 0 ? PO_ENOMEM : text_put_json(out, value, strlen(value));
+}
+
+/* Turns the query into a JSON object; false if the method does not take it. */
+static bool
+read_query(const char *url, bool is_put, struct buf *out)
+{
+	static const char *const reads[] = { "settled", "waiting", "sdks",
+				    NULL };
+	static const char *const changes[] = { "limit", "redo", "new_address",
+				    "begin", "killed", NULL };
+	const char *const	*names = is_put ? changes : reads;
+	char			*copy = mem_strdup(url), *value;
+	bool			 is_valid = copy != NULL &&
+				    buf_putc(out, '{') == 0;
+
+	for (; is_valid && *names != NULL; names++) {
+		if ((value = url_take_parameter(copy, *names)) != NULL)
+			is_valid = put_pair(out, *names, value) == 0;
+		else if (*copy != '\0' && strcmp(copy + 1, *names) == 0) {
+			is_valid = put_pair(out, *names, "") == 0;
+			*copy = '\0';
+		}
+		mem_free(value);
+	}
+	is_valid = is_valid && *copy == '\0' && (!is_put || *url != '\0');
+	mem_free(copy);
+	return is_valid && buf_putc(out, '}') == 0;
+}
+
+static int
+put_addresses(const struct conf *conf, struct buf *out)
+{
+	const struct conf_kind	*k = conf->kinds;
+	int			 rc = buf_putc(out, '{');
+
+	for (; rc == 0 && k < conf->kinds + conf->nkinds; k++)
+		if (k->account == k)
+			rc = put_pair(out, k->prefix, provider_base(k->api));
+	return rc == 0 ? buf_putc(out, '}') : rc;
 }
 
 void
@@ -79,21 +133,31 @@ report_admit(struct call *c)
 {
 	const enum evhttp_cmd_type method = evhttp_request_get_command(
 				    c->caller.request);
-	const bool		 sets_limit =
-				    strncmp(c->url, "?limit=", 7) == 0;
-	const char		*params[] = { c->client, c->run.name,
-				    c->run.attempt, sets_limit ? c->url + 7 :
-				    NULL };
+	const bool		 is_put = method == EVHTTP_REQ_PUT;
+	struct buf		 query, addresses, labels;
 
-	if (method != (sets_limit ? EVHTTP_REQ_PUT : EVHTTP_REQ_GET) ||
-	    (!sets_limit && c->url[0] != '\0' &&
-	    strcmp(c->url, "?settled") != 0) ||
-	    text_valid_len(c->url, strlen(c->url)) != strlen(c->url)) {
+	buf_init(&query, PARAMETER_MAX);
+	buf_init(&addresses, PARAMETER_MAX);
+	buf_init(&labels, PARAMETER_MAX);
+	c->run.may_wait = strcmp(c->url, "?settled") == 0 &&
+	    mono_diff_ms(mono_now(), c->arrived_at) < SETTLE_MS;
+	if ((!is_put && method != EVHTTP_REQ_GET) ||
+	    !read_query(c->url, is_put, &query))
 		caller_fail(&c->caller, 400, "bad_input", "A run's own URL "
-		    "takes GET, or PUT with ?limit=USD. Providers' paths "
-		    "follow it after a slash.");
-		return;
-	}
-	call_send(c, "SELECT * FROM payonce.run_report($1, $2, "
-	    "$3, $4)", 4, params, NULL, on_report);
+		    "takes GET, or PUT with limit=USD, redo=TASK or "
+		    "new_address=replay|buy. Providers' paths follow it after "
+		    "a slash.");
+	else if (put_addresses(c->gateway->conf, &addresses) != 0 ||
+	    conf_put_labels(c->gateway->conf, &labels) != 0)
+		caller_fail(&c->caller, 503, "overloaded", "Retry.");
+	else
+		call_send(c, "SELECT * FROM payonce.run_summary($1, $2, $3, "
+		    "$4, $5, $6, $7, string_to_array($8, ' '))", 8,
+		    (const char *[]){ c->client, c->run.name, c->run.attempt,
+		    is_put ? "t" : "f", buf_text(&query),
+		    c->run.may_wait ? "f" : "t", buf_text(&addresses),
+		    buf_text(&labels) }, NULL, on_report);
+	buf_done(&query);
+	buf_done(&addresses);
+	buf_done(&labels);
 }

@@ -2,8 +2,8 @@
  * run_upload.c - replays a run's uploads, so that the requests that name their
  * ids stay the same.
  *
- * Only a form counts, since its fingerprint covers the file's bytes.  A request
- * that merely announces a file, as at fal, could stand for other content.
+ * Only a request with all of the file's bytes counts.  One that merely
+ * announces a file, as at fal, could stand for other content.
  */
 #include <string.h>
 #include <unistd.h>
@@ -21,8 +21,9 @@ upload_begin(struct call *c)
 
 	if (c->run.name[0] == '\0' || c->order.object != NULL ||
 	    evhttp_request_get_command(request) != EVHTTP_REQ_POST ||
+	    (c->order.digest[0] != '\0' ? !resumable_identify(c) :
 	    !form_is_type(header_find(request, "Content-Type")) ||
-	    run_print(c) != 0)
+	    identity_compute(c) != 0))
 		return false;
 	c->run.step = RUN_TAKE;
 	return true;
@@ -78,6 +79,9 @@ upload_send(struct call *c, const PGresult *res, bool is_replay)
 		    "application/json");
 		answer_add_header(c->caller.request, "x-payonce-attached",
 		    is_replay ? "yes" : "no");
+		if (c->order.digest[0] != '\0')
+			answer_add_header(c->caller.request,
+			    "x-goog-upload-status", "final");
 		caller_start(&c->caller, (int)db_i64(res, 0, "status", 200),
 		    (int64_t)strlen(body));
 		caller_write(&c->caller, out);

@@ -38,6 +38,49 @@ stored_fetch(struct call *c, const PGresult *res, int row)
 	    db_text(res, row, "stream_path") != NULL) && call_fetch(c, c->task);
 }
 
+/* The way on differs, so the report tells these apart; see reserve.sql. */
+static const char *
+budget_code(const char *detail)
+{
+	if (detail != NULL && strstr(detail, " cannot count this ") != NULL)
+		return "no_price";
+	return detail != NULL && strncmp(detail, "budget run ", 11) == 0 ?
+	    "run_limit" : "budget_exceeded";
+}
+
+/* Of the errors that answer_put() makes, those that are not the provider's. */
+static void
+note_refusal(struct call *c, const PGresult *res, int row, int status)
+{
+	const char	*state = db_text(res, row, "status"), *code = NULL;
+
+	if (status < 400 || text_is_same(state, "FAILED"))
+		return;
+	if (text_is_same(state, "OUTCOME_UNKNOWN"))
+		code = "outcome_unknown";
+	else if (text_is_same(state, "PENDING"))
+		code = status == HTTP_OVER_BUDGET ? budget_code(db_text(res,
+		    row, "detail")) : "kind_held";
+	else
+		code = text_is_same(state, "CANCELED") ? "canceled" :
+		    "files_elsewhere";
+	(void)strlcpy(c->caller.refusal, code, sizeof(c->caller.refusal));
+}
+
+/* A run's user may have no configuration with which `payonce show` works. */
+static void
+put_parked_in_run(const struct call *c, struct evbuffer *out)
+{
+	char	 text[256];
+
+	(void)snprintf(text, sizeof(text), "This may have been paid, and its "
+	    "result is not known, so it was not sent again. payonce task %s is "
+	    "parked; the option --retry-parked of `payonce run` buys it again.",
+	    c->task);
+	(void)evbuffer_drain(out, evbuffer_get_length(out));
+	answer_put_error(out, HTTP_PARKED, "outcome_unknown", text);
+}
+
 /* A 424 for a task that has not failed leaves the call open for a retry. */
 static void
 respond(struct call *c, const PGresult *res, int row, int status,
@@ -45,6 +88,10 @@ respond(struct call *c, const PGresult *res, int row, int status,
 {
 	const char	*trace = provider_trace_header(c->route.provider);
 
+	note_refusal(c, res, row, status);
+	if (c->run.name[0] != '\0' &&
+	    strcmp(c->caller.refusal, "outcome_unknown") == 0)
+		put_parked_in_run(c, out);
 	answer_add_header(c->caller.request, "Content-Type", type);
 	if (status != 429 && status < 500)
 		answer_add_header(c->caller.request, "x-should-retry", "false");

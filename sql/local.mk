@@ -43,6 +43,10 @@ sql_functions = \
 	sql/functions/calls.sql \
 	sql/functions/fingerprint.sql \
 	sql/functions/run.sql \
+	sql/functions/run_limit.sql \
+	sql/functions/run_attempt.sql \
+	sql/functions/run_rebuy.sql \
+	sql/functions/run_report.sql \
 	sql/functions/api.sql \
 	sql/functions/events.sql \
 	sql/functions/callback.sql \

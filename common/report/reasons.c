@@ -265,6 +265,7 @@ static const struct {
 	{ "lease_expired", "the worker is gone: its lease ended" },
 	{ "recovered", "taken over from where the row says it is" },
 	{ "cancel_requested", "asked to cancel it" },
+	{ "given_up", "its run no longer replays this response" },
 	{ "asked_again", "its client sent the same again, and is given this "
 	    "one" },
 	{ "order_restored", "the database had lost the order; a receipt "
@@ -315,7 +316,8 @@ story_is_worth_saying(const char *reason)
 		    "marked", "accepted", "result_saved", "lease_expired",
 		    "recovered", "parents_succeeded", "completed",
 		    "canceled", "cancel_requested", "succeeded", "done",
-		    "asked_again", "note", "request_id_shared" };
+		    "asked_again", "given_up", "note",
+		    "request_id_shared" };
 	size_t				 i;
 
 	if (reason == NULL || strncmp(reason, "resolved_", 9) == 0 ||

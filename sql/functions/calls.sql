@@ -107,7 +107,25 @@ BEGIN
 	END IF;
 END $$;
 
+-- Whether a request repeats a call.  Its identity ignores the order of members.
+-- Calls and gateways of earlier releases have only the fingerprint, which also
+-- tells accounts apart (fingerprint.sql).
+CREATE OR REPLACE FUNCTION payonce.is_same_call(c payonce.call,
+    p_fingerprint text, p_identity text, p_kind text) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF c.fingerprint = p_fingerprint THEN
+		RETURN (c.identity = p_identity) IS NOT FALSE;
+	END IF;
+	RETURN (c.identity = p_identity) IS TRUE AND EXISTS (
+	    SELECT FROM payonce.generation_task t
+	     WHERE t.id = c.task_id AND t.kind = p_kind);
+END $$;
+
 -- Attaches a caller to an undelivered response, or orders a task.
+-- p_fingerprint, p_identity: see is_same_call().
 -- p_key: the caller's Idempotency-Key, which then alone decides.
 -- p_words: strings of the request that may be ids of objects.
 -- p_input: NULL only attaches; call_id is then NULL if there is nothing.
@@ -115,10 +133,10 @@ END $$;
 -- p_waited_ms: since the request arrived.
 -- Many calls share a transaction, so an error is returned and not raised.
 -- State 55P03 means "call again shortly".
-CREATE OR REPLACE FUNCTION payonce.call_open(p_gateway int, p_host text,
+CREATE OR REPLACE FUNCTION payonce.call_admit(p_gateway int, p_host text,
     p_client text, p_fingerprint text, p_key text, p_kind text, p_model text,
     p_input text, p_customer text, p_reclaim_s int, p_waited_ms int,
-    p_words text[], p_token text, p_request bytea,
+    p_words text[], p_token text, p_request bytea, p_identity text,
     OUT call_id bigint, OUT task_id bigint, OUT is_old boolean,
     OUT is_local boolean, OUT state text, OUT message text)
 LANGUAGE plpgsql SECURITY DEFINER
@@ -141,18 +159,21 @@ BEGIN
 	END IF;
 	p_key := payonce.run_alias(p_key);
 	IF NOT pg_try_advisory_xact_lock('payonce.call'::regclass::oid::int,
-	    hashtext(coalesce(p_key, p_fingerprint))) THEN
+	    hashtext(coalesce(p_key, p_fingerprint))) OR NOT
+	    pg_try_advisory_xact_lock('payonce.call'::regclass::oid::int,
+	    hashtext(coalesce(p_key, p_identity, p_fingerprint))) THEN
 		RAISE lock_not_available;
 	END IF;
 	IF p_key IS NOT NULL THEN
 		UPDATE payonce.generation_task t SET dedupe_key = NULL
 		 WHERE t.dedupe_key = p_key AND t.status = 'FAILED'
 		   AND t.reason = 'refused_for_now';
-		SELECT c.id, c.task_id, c.fingerprint INTO v_old
+		SELECT c.id, c.task_id, payonce.is_same_call(c, p_fingerprint,
+		    p_identity, p_kind) AS is_same INTO v_old
 		  FROM payonce.generation_task t
 		  JOIN payonce.call c ON c.task_id = t.id
 		 WHERE t.dedupe_key = p_key;
-		IF v_old.fingerprint <> p_fingerprint THEN
+		IF NOT v_old.is_same THEN
 			RAISE EXCEPTION 'this Idempotency-Key stands for '
 			    'another request already (task %)', v_old.task_id
 			    USING ERRCODE = 'unique_violation';
@@ -162,7 +183,9 @@ BEGIN
 			- interval '3 seconds', false) AS is_leased INTO v_old
 		  FROM payonce.call c
 		  LEFT JOIN payonce.gateway_lease l ON l.gateway = c.gateway
-		 WHERE c.fingerprint = p_fingerprint AND NOT c.is_answered
+		 WHERE (c.fingerprint = p_fingerprint OR c.identity = p_identity)
+		   AND NOT c.is_answered
+		   AND payonce.is_same_call(c, p_fingerprint, p_identity, p_kind)
 		   AND c.gateway IS DISTINCT FROM p_gateway
 		   AND coalesce(l.previous_at <= v_now
 			- p_waited_ms * interval '1 millisecond', true)
@@ -201,11 +224,12 @@ BEGIN
 	IF is_local AND EXISTS (SELECT FROM payonce.host h
 	    WHERE h.owner <> v_host AND h.left_at IS NULL) THEN
 		UPDATE payonce.generation_task t SET files_host = v_host
-		 WHERE t.id = call_open.task_id;
+		 WHERE t.id = call_admit.task_id;
 	END IF;
 	INSERT INTO payonce.call (task_id, client, fingerprint, gateway, token,
-	    is_detached)
-	VALUES (task_id, p_client, p_fingerprint, p_gateway, p_token, false)
+	    is_detached, identity)
+	VALUES (task_id, p_client, p_fingerprint, p_gateway, p_token, false,
+	    p_identity)
 	RETURNING id INTO call_id;
 	IF v_is_large THEN
 		PERFORM payonce.keep_body(task_id, p_token, p_request, p_kind,
@@ -221,11 +245,28 @@ EXCEPTION WHEN OTHERS THEN
 	-- A host may have restored the call with this key since the lookup.
 	IF state = '23505' AND EXISTS (SELECT FROM payonce.generation_task t
 	    JOIN payonce.call c ON c.task_id = t.id
-	   WHERE t.dedupe_key = p_key AND c.fingerprint = p_fingerprint) THEN
+	   WHERE t.dedupe_key = p_key
+	     AND payonce.is_same_call(c, p_fingerprint, p_identity, p_kind)) THEN
 		state := '55P03';
 	ELSIF state <> '55P03' AND state NOT LIKE '40%' THEN
 		PERFORM payonce.drop_parts(p_token);
 	END IF;
+END $$;
+
+-- call_admit() for the gateways of 0.3.0 and 0.4.0.
+CREATE OR REPLACE FUNCTION payonce.call_open(p_gateway int, p_host text,
+    p_client text, p_fingerprint text, p_key text, p_kind text, p_model text,
+    p_input text, p_customer text, p_reclaim_s int, p_waited_ms int,
+    p_words text[], p_token text, p_request bytea,
+    OUT call_id bigint, OUT task_id bigint, OUT is_old boolean,
+    OUT is_local boolean, OUT state text, OUT message text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	SELECT * INTO call_id, task_id, is_old, is_local, state, message
+	  FROM payonce.call_admit($1, $2, $3, $4, $5, $6, $7, $8, $9, $10,
+	    $11, $12, $13, $14, NULL);
 END $$;
 
 -- These callers left before a response began, so nobody has their task numbers.

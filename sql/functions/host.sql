@@ -56,6 +56,9 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
+	IF p_reason = 'breaker' AND payonce.run_retries_itself(p_kind) THEN
+		RETURN;
+	END IF;
 	INSERT INTO payonce.kind_hold (kind, reason, detail, by_host)
 	VALUES (p_kind, p_reason, p_detail, p_host)
 	ON CONFLICT (kind) DO NOTHING;

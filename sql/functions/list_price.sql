@@ -92,6 +92,20 @@ BEGIN
 	RETURN v_sum;
 END $$;
 
+-- The number of output tokens that a request allows, or NULL.
+CREATE OR REPLACE FUNCTION payonce.output_limit(p_input jsonb) RETURNS jsonb
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN (SELECT v FROM unnest(ARRAY[p_input->'max_tokens',
+		p_input->'max_completion_tokens', p_input->'max_output_tokens',
+		p_input #> '{generationConfig,maxOutputTokens}',
+		p_input #> '{generation_config,max_output_tokens}',
+		p_input #> '{inferenceConfig,maxTokens}']) v
+	    WHERE v <> 'null' LIMIT 1);
+END $$;
+
 -- A guess: four bytes per input token, 4,000 bytes per inline file, and 1,000
 -- output tokens unless the request allows fewer.  NULL for a transcription.
 CREATE OR REPLACE FUNCTION payonce.token_estimate(p_rates numeric[],
@@ -99,10 +113,7 @@ CREATE OR REPLACE FUNCTION payonce.token_estimate(p_rates numeric[],
 LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
 	v_bytes	bigint := coalesce(octet_length(p_input::text), 0);
-	v_most	jsonb := coalesce(p_input->'max_tokens',
-		    p_input->'max_completion_tokens', p_input->'max_output_tokens',
-		    p_input #> '{generationConfig,maxOutputTokens}',
-		    p_input #> '{inferenceConfig,maxTokens}');
+	v_most	jsonb := payonce.output_limit(p_input);
 BEGIN
 	IF p_input ? 'file' THEN
 		RETURN NULL;

@@ -32,6 +32,50 @@ BEGIN
 	    AND c.is_detached IS NOT TRUE);
 END $$;
 
+-- Whether a parked task has nothing left that could be asked for or kept.
+CREATE OR REPLACE FUNCTION payonce.may_resend(t payonce.generation_task)
+RETURNS boolean LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN num_nonnulls(t.remote_request_id, t.result, t.cancel_requested_at,
+	    t.purged_at) = 0;
+END $$;
+
+-- The amount by which a decision judges a task: the bound that its request states,
+-- or else its estimate.  Under a limit, cost_estimated is a reservation and not a
+-- price.
+CREATE OR REPLACE FUNCTION payonce.resend_price(t payonce.generation_task,
+    OUT cost numeric, OUT currency text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	SELECT p.cost, coalesce(p.currency, 'USD') INTO cost, currency FROM (
+		-- Without a limit on the output, the bound covers only the input.
+		SELECT t.cost_bound, t.currency, CASE WHEN payonce.output_limit(
+		    coalesce(t.sent_input, t.input)) IS NULL THEN 3 ELSE -1 END
+		UNION ALL
+		SELECT t.cost_estimated, t.currency, CASE WHEN t.status = 'FAILED'
+		    OR EXISTS (SELECT FROM payonce.budgets_of(t) b
+			WHERE b.hard IS NOT NULL) THEN 2 ELSE 0 END
+		UNION ALL
+		SELECT e.cost, e.currency, 1 FROM payonce.estimate(t.kind,
+		    coalesce(t.sent_input, t.input), t.model) e)
+		AS p(cost, currency, rank)
+	 WHERE p.rank < 3 ORDER BY p.cost IS NULL, p.rank LIMIT 1;
+END $$;
+
+-- What the decision with this scope has bought again since then.
+CREATE OR REPLACE FUNCTION payonce.resend_sum(p_scope text, p_since timestamptz)
+RETURNS numeric LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN (SELECT coalesce(sum(p.resend_cost), 0) FROM payonce.past_attempt p
+	    WHERE p.resend_scope = p_scope AND p.superseded_at >= p_since);
+END $$;
+
 -- What a requeue counts against per_day; NULL if the decision does not cover it.
 CREATE OR REPLACE FUNCTION payonce.resend_cost(t payonce.generation_task)
 RETURNS numeric LANGUAGE plpgsql SECURITY DEFINER
@@ -39,36 +83,55 @@ RETURNS numeric LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	k	payonce.kind;
-	v	record;
 BEGIN
 	SELECT * INTO k FROM payonce.kind u WHERE u.kind = t.kind;
 	-- A request that always fails must not use up the day's sum.
-	IF k.resend_by IS NULL OR num_nonnulls(t.remote_request_id, t.result,
-	    t.cancel_requested_at, t.purged_at) > 0
+	IF k.resend_by IS NULL OR NOT payonce.may_resend(t)
 	    OR payonce.resend_count(t.id) >= 3 THEN
 		RETURN NULL;
 	END IF;
-	-- Under a limit, cost_estimated is a reservation and not a price.
-	SELECT p.cost, coalesce(p.currency, 'USD') AS currency INTO v FROM (
-		SELECT t.cost_estimated, t.currency, CASE WHEN EXISTS (
-		    SELECT FROM payonce.budgets_of(t) b WHERE b.hard IS NOT NULL)
-		    THEN 2 ELSE 0 END
-		UNION ALL
-		SELECT e.cost, e.currency, 1 FROM payonce.estimate(t.kind,
-		    coalesce(t.sent_input, t.input), t.model) e)
-		AS p(cost, currency, rank)
-	 ORDER BY p.cost IS NULL, p.rank LIMIT 1;
-	RETURN CASE WHEN v.cost < k.resend_below
-	    AND v.currency = (CASE WHEN k.resend_is_shared THEN 'USD'
-		ELSE coalesce(k.currency, 'USD') END)
-	    AND v.cost + (SELECT coalesce(sum(p.resend_cost), 0)
-		  FROM payonce.past_attempt p
-		 WHERE p.resend_scope = CASE WHEN k.resend_is_shared THEN ''
-			ELSE k.kind END
-		   AND p.superseded_at >= payonce.period_start('day')::timestamp
-			AT TIME ZONE 'UTC') <= k.resend_per_day
-	    THEN v.cost END;
+	RETURN (SELECT p.cost FROM payonce.resend_price(t) p
+	    WHERE p.cost < k.resend_below
+	      AND p.currency = CASE WHEN k.resend_is_shared THEN 'USD'
+		ELSE coalesce(k.currency, 'USD') END
+	      AND p.cost + payonce.resend_sum(CASE WHEN k.resend_is_shared THEN ''
+		ELSE k.kind END, payonce.period_start('day')::timestamp
+		AT TIME ZONE 'UTC') <= k.resend_per_day);
 END $$;
+
+-- Requeues a parked task in the name of whoever made the decision.
+CREATE OR REPLACE FUNCTION payonce.requeue_decided(t payonce.generation_task,
+    p_actor text, p_note text, p_cost numeric, p_scope text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	PERFORM payonce.resolve(t.id, 'requeue', p_actor, p_note, force => true);
+	UPDATE payonce.past_attempt p
+	   SET resend_cost = p_cost, resend_scope = p_scope
+	 WHERE p.task_id = t.id AND p.attempt = t.attempt AND p.action = 'requeue';
+END $$;
+
+-- The bill of a repeated request is the best guess at what its lost attempts cost.
+-- What is at risk is never lowered, since it may be a limit's reservation.
+CREATE OR REPLACE FUNCTION payonce.correct_resends() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	UPDATE payonce.past_attempt p
+	   SET resend_cost = NEW.cost_actual,
+	       cost_estimated = greatest(p.cost_estimated, NEW.cost_actual)
+	 WHERE p.task_id = NEW.id AND p.resend_scope IS NOT NULL
+	   AND coalesce(p.currency, 'USD') = coalesce(NEW.currency, 'USD');
+	RETURN NULL;
+END $$;
+
+CREATE OR REPLACE TRIGGER correct_resends
+    AFTER UPDATE OF cost_actual ON payonce.generation_task FOR EACH ROW
+    WHEN (NEW.attempt > 1 AND NEW.status = 'SUCCEEDED'
+    AND NEW.cost_actual IS NOT NULL)
+    EXECUTE FUNCTION payonce.correct_resends();
 
 -- Whether the decision will requeue a parked task without a caller or an
 -- operator, at the latest when its request has timed out and a hold has ended.
@@ -130,14 +193,10 @@ BEGIN
 		CONTINUE WHEN v_cost IS NULL;
 		v_count := payonce.resend_count(t.id);
 		SELECT * INTO k FROM payonce.kind u WHERE u.kind = t.kind;
-		PERFORM payonce.resolve(t.id, 'requeue', k.resend_by,
+		PERFORM payonce.requeue_decided(t, k.resend_by,
 		    format('decided beforehand: below %s, at most %s a day',
-			k.resend_below, k.resend_per_day), force => true);
-		UPDATE payonce.past_attempt p
-		   SET resend_cost = v_cost, resend_scope = CASE
-			WHEN k.resend_is_shared THEN '' ELSE k.kind END
-		 WHERE p.task_id = t.id AND p.attempt = t.attempt
-		   AND p.action = 'requeue';
+			k.resend_below, k.resend_per_day), v_cost,
+		    CASE WHEN k.resend_is_shared THEN '' ELSE k.kind END);
 		UPDATE payonce.generation_task g SET due = false,
 		       run_at = g.run_at + v_count ^ 2 * interval '1 second'
 		 WHERE g.id = t.id AND g.status = 'PENDING' AND v_count > 0;

@@ -26,7 +26,7 @@ DECLARE
 	v_text	text;
 BEGIN
 	SELECT json_build_object('id', c.id, 'client', c.client,
-	    'fingerprint', c.fingerprint, 'token', c.token,
+	    'fingerprint', c.fingerprint, 'identity', c.identity, 'token', c.token,
 	    'mode', CASE c.is_detached WHEN true THEN 'Q' WHEN false THEN 'W' END)
 	  INTO v_call FROM payonce.call c WHERE c.task_id = t.id;
 	v_text := json_strip_nulls(json_build_object('kind', t.kind,
@@ -118,7 +118,8 @@ BEGIN
 	    AND (t.model = o->>'model') IS NOT FALSE
 	    AND CASE WHEN o ? 'call' THEN EXISTS (SELECT FROM payonce.call c
 		WHERE c.task_id = t.id
-		  AND c.fingerprint = o #>> '{call,fingerprint}')
+		  AND payonce.is_same_call(c, o #>> '{call,fingerprint}',
+		    o #>> '{call,identity}', t.kind))
 	    ELSE payonce.input_digest(t.input) = o->>'digest' END) IS NOT TRUE
 	THEN
 		RETURN false;
@@ -148,12 +149,13 @@ BEGIN
 	END IF;
 	-- Whether the response was delivered is lost, so a retry gets it.
 	INSERT INTO payonce.call (id, task_id, client, fingerprint, token,
-	    is_detached) OVERRIDING SYSTEM VALUE
+	    is_detached, identity) OVERRIDING SYSTEM VALUE
 	SELECT CASE WHEN EXISTS (SELECT FROM payonce.call x WHERE x.id = c.id)
 	    THEN nextval('payonce.call_id_seq') ELSE c.id END, task, c.client,
-	    c.fingerprint, c.token, c.mode = 'Q'
+	    c.fingerprint, c.token, c.mode = 'Q', c.identity
 	  FROM jsonb_to_record(o->'call') AS c(id bigint, client text,
-	    fingerprint text, token text, mode text) WHERE o ? 'call';
+	    fingerprint text, token text, mode text, identity text)
+	 WHERE o ? 'call';
 	PERFORM setval('payonce.call_id_seq', (o #>> '{call,id}')::bigint)
 	   FROM payonce.call_id_seq s
 	  WHERE (o #>> '{call,id}')::bigint >= s.last_value;

@@ -313,6 +313,9 @@ BEGIN
 			THEN d.cost END, t.cost_estimated,
 			CASE WHEN d.op = 'mark' THEN coalesce(d.price, d.cost)
 			END),
+		       cost_bound = CASE WHEN d.op <> 'mark' THEN t.cost_bound
+			WHEN d.bound_in = coalesce(t.currency, d.price_in,
+			d.currency, 'USD') THEN d.bound END,
 		       cost_actual = CASE
 			WHEN d.op = 'mark' THEN t.cost_actual
 			WHEN NOT d.is_unmarked

@@ -26,8 +26,8 @@ SELECT t.id, t.status, t.reason, t.model, t.cost_actual, t.cost_estimated,
 	SELECT count(*) AS replays
 	  FROM payonce.run_call c
 	 WHERE c.job_id = $1
-	   AND c.print = split_part(t.dedupe_key, '/', -2) COLLATE "C"
-	   AND c.n = substring(t.dedupe_key FROM '/([0-9]{1,9})$')::int
+	   AND c.print = payonce.run_print_of(t.dedupe_key) COLLATE "C"
+	   AND c.n = payonce.run_n_of(t.dedupe_key)
 	   AND NOT c.is_buyer AND (c.is_received OR c.token IS NOT NULL)) r
   LEFT JOIN LATERAL (
 	SELECT n,

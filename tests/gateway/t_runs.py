@@ -43,6 +43,12 @@ def call(*arguments, **options):
     return receive(send(*arguments, **options))
 
 
+def is_serving(host):
+    with contextlib.suppress(OSError):
+        return call("/run/any/any", host=host).status == 200
+    return False
+
+
 def backdate(task, age):
     site.db.execute(f"""SET LOCAL session_replication_role = replica;
         UPDATE payonce.generation_task SET created_at = created_at - interval '{age}',
@@ -186,7 +192,7 @@ class Runs(unittest.TestCase):
         till.gate.set()
         self.assertEqual([self.text(retry)], self.charges)
         lost.close()
-        south.wait_until_ready()
+        processes.wait(lambda: is_serving(south), "the new gateway")
 
     def test_a_stream_is_replayed_byte_for_byte(self):
         streams = [receive(self.start(attempt, more={"stream": True})).body for attempt in "ab"]

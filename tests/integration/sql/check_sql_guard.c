@@ -324,7 +324,8 @@ START_TEST(a_reader_changes_nothing)
 	ck_assert_str_eq(list, "answer;awaits_resend;"
 	    "budget_used;count_open;estimate;find;find_tasks;host_of;"
 	    "is_barred;is_paid_kind;judge_answer;left_s;period_end;"
-	    "period_start;read_answer;response_file;serves_from;"
+	    "period_start;read_answer;response_file;run_difference;run_key;"
+	    "run_n_of;run_print_of;serves_from;"
 	    "silent_sender;tokens_of");
 	free(list);
 	ck_assert_int_eq(pgtest_int(db, "SELECT count(*) FROM pg_class WHERE"
@@ -358,6 +359,7 @@ START_TEST(search_path_is_pinned)
 	    "formula,token_estimate,is_barred,task_head,"
 	    "found_at,text_at,parse_json,keyword_fault,schema_fault,"
 	    "matches_regex,row_digest,"
+	    "run_job_key,run_print_of,run_n_of,"
 	    "run_key,run_of,amount,period_start,period_end,serves_from}')"),
 	    0);
 	ck_assert_int_eq(pgtest_int(db, "SELECT count(*) FROM pg_proc p WHERE"

@@ -1,0 +1,324 @@
+/*
+ * identity.c - which requests are the same.
+ *
+ * A call has two digests.  Its identity decides among the calls of this
+ * release: it ignores the order of members outside schemas, and within a run
+ * the provider's labels.  Its print is the digest of earlier releases, by which
+ * their calls, keys and receipts are found, so it must never change.
+ *
+ * Neither covers a form's boundary, or headers such as the retry count.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include <event2/keyvalq_struct.h>
+
+#include "common/err.h"
+#include "common/jtext.h"
+#include "common/mem.h"
+#include "gateway/call.h"
+#include "provider/identity.h"
+
+enum { LABEL_MAX = 128 };
+
+struct member {
+	struct jtext	 key, value;
+};
+
+struct walk {
+	struct evp_md_ctx_st	*sum;
+	const struct provider	*labels;	/* NULL: they count */
+	bool			 is_in_conversation;
+};
+
+static void
+add_text(struct walk *w, const char *text)
+{
+	sha256_add(w->sum, text, strlen(text) + 1);
+}
+
+static void
+add_json(struct walk *w, struct jtext v)
+{
+	sha256_add(w->sum, v.at, v.len);
+}
+
+/* Repeated keys keep their order. */
+static int
+compare_members(const void *x, const void *y)
+{
+	const struct jtext	 a = ((const struct member *)x)->key;
+	const struct jtext	 b = ((const struct member *)y)->key;
+	const int		 order = memcmp(a.at, b.at, a.len < b.len ?
+				    a.len : b.len);
+
+	return order != 0 ? order : (a.at > b.at) - (a.at < b.at);
+}
+
+/*
+ * An agent sends each response back in its next request.  One that is rebuilt
+ * from the row has its members in another order, so nothing in a conversation
+ * is taken for a schema.
+ */
+static bool
+is_conversation(struct member m)
+{
+	return jtext_type(m.value) == JTEXT_ARRAY && (jtext_is(m.key,
+	    "messages") || jtext_is(m.key, "input") || jtext_is(m.key,
+	    "contents"));
+}
+
+/*
+ * A model writes its fields in the order of the schema.  OpenAI's json_schema
+ * only wraps one.
+ */
+static bool
+is_schema(struct jtext key)
+{
+	return jtext_is(key, "properties") || jtext_is(key, "parameters") ||
+	    (key.len >= 8 && !jtext_is(key, "json_schema") &&
+	    strncasecmp(key.at + key.len - 7, "schema", 6) == 0);
+}
+
+/*
+ * Whether a member is a label, or an object of nothing but labels.  path is
+ * that of its parent, and ret gets its own if a label lies below it.
+ */
+static bool
+is_label(const struct walk *w, const char *path, struct member m,
+    char ret[LABEL_MAX])
+{
+	const size_t		 len = (size_t)snprintf(ret, LABEL_MAX,
+				    "%s%.*s.", path, (int)m.key.len - 2,
+				    m.key.at + 1) - 1;
+	const char		*label;
+	struct jtext_iter	 it;
+	char			 below[LABEL_MAX];
+	bool			 is_parent = false;
+
+	for (size_t i = 0; len + 1 < LABEL_MAX &&
+	    (label = provider_label(w->labels, i)) != NULL; i++) {
+		if (strncmp(label, ret, len) != 0)
+			continue;
+		if (label[len] == '\0')
+			return true;
+		is_parent |= label[len] == '.';
+	}
+	if (!is_parent || jtext_type(m.value) != JTEXT_OBJECT) {
+		ret[0] = '\0';
+		return false;
+	}
+	for (jtext_iter_init(&it, m.value); jtext_iter_next(&it, &m.key,
+	    &m.value);)
+		if (!is_label(w, ret, m, below))
+			return false;
+	return true;
+}
+
+static int	add_sorted(struct walk *, struct jtext, const char *path,
+		    bool is_top);
+
+static int
+add_member(struct walk *w, struct member m, const char *path, bool is_top)
+{
+	char	 own[LABEL_MAX] = "";
+
+	if (path != NULL && is_label(w, path, m, own))
+		return 0;
+	if (is_top)
+		w->is_in_conversation = is_conversation(m);
+	add_json(w, m.key);
+	if (w->is_in_conversation || !is_schema(m.key))
+		return add_sorted(w, m.value, own[0] != '\0' ? own : NULL,
+		    false);
+	add_json(w, m.value);
+	return 0;
+}
+
+static int
+add_object(struct walk *w, struct jtext object, const char *path, bool is_top)
+{
+	struct jtext_iter	 it;
+	struct member		 m, *list;
+	size_t			 n = 0;
+	int			 rc = 0;
+
+	for (jtext_iter_init(&it, object); jtext_iter_next(&it, &m.key,
+	    &m.value);)
+		n++;
+	if ((list = mem_array(n + 1, sizeof(*list))) == NULL)
+		return PO_ENOMEM;
+	jtext_iter_init(&it, object);
+	for (size_t i = 0; i < n; i++)
+		(void)jtext_iter_next(&it, &list[i].key, &list[i].value);
+	qsort(list, n, sizeof(*list), compare_members);
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = add_member(w, list[i], path, is_top);
+	mem_free(list);
+	return rc;
+}
+
+/*
+ * The text is only hashed, so each value ends with a comma.  path is NULL where
+ * no label can be.
+ */
+static int
+add_sorted(struct walk *w, struct jtext v, const char *path, bool is_top)
+{
+	struct jtext_iter	 it;
+	int			 rc = 0;
+
+	if (jtext_type(v) == JTEXT_OBJECT) {
+		sha256_add(w->sum, "{", 1);
+		rc = add_object(w, v, path, is_top);
+	} else if (jtext_type(v) == JTEXT_ARRAY) {
+		sha256_add(w->sum, "[", 1);
+		for (jtext_iter_init(&it, v); rc == 0 &&
+		    jtext_iter_next(&it, NULL, &v);)
+			rc = add_sorted(w, v, NULL, false);
+	} else
+		add_json(w, v);
+	sha256_add(w->sum, ",", 1);
+	return rc;
+}
+
+/* Beta headers change what the body means. */
+static bool
+always_counts(const char *name)
+{
+	const size_t	 len = strlen(name);
+
+	return strcasecmp(name, "x-payonce-kind") == 0 ||
+	    (len > 5 && strcasecmp(name + len - 5, "-beta") == 0);
+}
+
+static int
+compare_headers(const void *x, const void *y)
+{
+	const struct evkeyval	*a = *(const struct evkeyval *const *)x;
+	const struct evkeyval	*b = *(const struct evkeyval *const *)y;
+	const int		 order = strcasecmp(a->key, b->key);
+
+	return order != 0 ? order : strcmp(a->value, b->value);
+}
+
+static int
+add_headers(struct walk *w, const struct call *c)
+{
+	const struct evkeyvalq	 *all = evhttp_request_get_input_headers(
+				    c->caller.request);
+	const struct evkeyval	 *h, **list;
+	size_t			  n = 0;
+
+	TAILQ_FOREACH(h, all, next)
+		n++;
+	if ((list = mem_array(n + 1, sizeof(void *))) == NULL)
+		return PO_ENOMEM;
+	n = 0;
+	TAILQ_FOREACH(h, all, next)
+		if (always_counts(h->key) || provider_counts_header(
+		    c->route.provider, h->key, h->value))
+			list[n++] = h;
+	qsort((void *)list, n, sizeof(void *), compare_headers);
+	for (size_t i = 0; i < n; i++) {
+		for (const char *at = list[i]->key; *at != '\0'; at++)
+			sha256_add(w->sum, &(char){ (char)(*at | 0x20) }, 1);
+		sha256_add(w->sum, ":", 1);
+		add_text(w, list[i]->value);
+	}
+	mem_free((void *)list);
+	return 0;
+}
+
+static int
+begin(struct walk *w, const struct call *c)
+{
+	const int	 rc = sha256_new(&w->sum);
+
+	if (rc == 0) {
+		add_text(w, c->client);
+		add_text(w, c->route.bare);
+	}
+	return rc;
+}
+
+static int
+end(struct walk *w, int rc, char ret[SHA256_TEXT])
+{
+	if (rc == 0)
+		return sha256_end(&w->sum, ret);
+	sha256_free(&w->sum);
+	return rc;
+}
+
+static int
+make_identity(const struct call *c, bool is_of_run, char ret[SHA256_TEXT])
+{
+	struct walk	 w = { .labels = is_of_run ? c->route.provider : NULL };
+	int		 rc = begin(&w, c);
+
+	if (rc == 0 && (rc = add_sorted(&w, jtext_of(&c->order.body),
+	    is_of_run ? "" : NULL, true)) == 0)
+		rc = add_headers(&w, c);
+	return end(&w, rc, ret);
+}
+
+/* A run's print sorts the conversation, and nothing else. */
+static int
+add_run_body(struct walk *w, struct jtext body)
+{
+	struct jtext_iter	 it;
+	struct member		 m;
+	int			 rc = 0;
+
+	w->is_in_conversation = true;
+	jtext_iter_init(&it, body);
+	while (rc == 0 && jtext_iter_next(&it, &m.key, &m.value)) {
+		add_json(w, m.key);
+		if (is_conversation(m))
+			rc = add_sorted(w, m.value, NULL, false);
+		else
+			add_json(w, m.value);
+	}
+	return rc;
+}
+
+static int
+make_print(const struct call *c, bool is_of_run, char ret[SHA256_TEXT])
+{
+	const struct jtext	 body = jtext_of(&c->order.body);
+	const struct evkeyval	*h;
+	struct walk		 w = { .labels = NULL };
+	int			 rc = begin(&w, c);
+
+	if (rc != 0)
+		return rc;
+	if (is_of_run)
+		rc = add_run_body(&w, body);
+	else
+		add_json(&w, body);
+	TAILQ_FOREACH(h, evhttp_request_get_input_headers(c->caller.request),
+	    next)
+		if (always_counts(h->key))
+			add_text(&w, h->value);
+	return end(&w, rc, ret);
+}
+
+int
+identity_compute(struct call *c)
+{
+	struct order	*o = &c->order;
+	struct run_call	*r = &c->run;
+	int		 rc = 0;
+
+	if (r->name[0] != '\0' && (rc = make_print(c, true, r->print)) == 0)
+		rc = make_identity(c, true, r->identity);
+	/* A caller's own key must still match outside the run. */
+	if (r->name[0] != '\0' && o->key == NULL) {
+		memcpy(o->print, r->print, sizeof(o->print));
+		memcpy(o->identity, r->identity, sizeof(o->identity));
+	} else if (rc == 0 && (rc = make_print(c, false, o->print)) == 0)
+		rc = make_identity(c, false, o->identity);
+	return rc;
+}

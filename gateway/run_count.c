@@ -1,0 +1,80 @@
+/*
+ * run_count.c - counts the requests of a run that the gateway itself refuses,
+ * or passes on unprotected.  A program may swallow such an error and exit with
+ * 0, so the report shows them.
+ */
+#include <string.h>
+
+#include "gateway/batch.h"
+#include "gateway/call.h"
+
+enum { ENTRY_MAX = 8192, PATH_SHOWN = 200 };
+
+static int
+put_member(struct buf *out, const char *name, const char *text, size_t len)
+{
+	const int	 rc = buf_printf(out, "%s\"%s\":", buf_left(out) == 0 ?
+			    ",{" : ",", name);
+
+	return rc == 0 ? text_put_json(out, text, len) : rc;
+}
+
+/* A full list loses the count, and nothing else. */
+void
+count_request(struct gateway *g, const struct run_call *r, const char *client,
+    const char *code, const char *path)
+{
+	struct buf	 entry;
+
+	if (r->name[0] == '\0')
+		return;
+	buf_init(&entry, ENTRY_MAX);
+	if (put_member(&entry, "client", client, strlen(client)) == 0 &&
+	    put_member(&entry, "name", r->name, strlen(r->name)) == 0 &&
+	    put_member(&entry, "attempt", r->attempt,
+	    strlen(r->attempt)) == 0 &&
+	    put_member(&entry, "code", code, strlen(code)) == 0 &&
+	    put_member(&entry, "path", path, text_clip(path, strcspn(path, "?"),
+	    PATH_SHOWN)) == 0)
+		(void)buf_printf(&g->refusals, "%s}", buf_text(&entry));
+	buf_done(&entry);
+	call_flush(g);
+}
+
+void
+count_refusal(struct call *c)
+{
+	const char	*code = c->caller.refusal, *path = "";
+
+	if (strcmp(code, "no_such_path") == 0)
+		path = c->route.bare != NULL ? c->route.bare : c->url;
+	/* A call that is still running was not refused. */
+	if (code[0] != '\0' && c->run.step != RUN_REPORT &&
+	    strcmp(code, "still_running") != 0)
+		count_request(c->gateway, &c->run, c->client, code, path);
+	c->caller.refusal[0] = '\0';
+}
+
+static void
+on_counted(void *arg, const PGresult *res)
+{
+	struct gateway	*g = arg;
+
+	if (res != NULL)
+		buf_consume(&g->refusals, g->refusals_sent);
+}
+
+void
+count_send(struct gateway *g)
+{
+	struct call	*c;
+
+	TAILQ_FOREACH(c, &g->calls, entry)
+		if (c->state != CALL_READ || caller_is_over(&c->caller))
+			count_refusal(c);
+	if ((g->refusals_sent = buf_left(&g->refusals)) > 0)
+		batch_add(g->batch, "SELECT payonce.run_refused(('[' || $1 || "
+		    "']')::json)", 1,
+		    (const char *[]){ buf_text(&g->refusals) + 1 }, NULL,
+		    on_counted, g);
+}

@@ -1,0 +1,278 @@
+-- run_attempt.sql - what the user decides for one attempt of a named run.
+
+-- An attempt's row, or NULLs.  It refuses one whose `payonce run` was killed.
+CREATE OR REPLACE FUNCTION payonce.run_living_attempt(p_job bigint,
+    p_attempt text) RETURNS payonce.run_attempt
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+DECLARE
+	a	payonce.run_attempt;
+BEGIN
+	SELECT * INTO a FROM payonce.run_attempt u
+	 WHERE u.attempt = p_attempt AND u.job_id = p_job;
+	IF a.killed_at IS NOT NULL THEN
+		RAISE 'the `payonce run` that started this program was killed, so '
+		    'nothing was sent. Run it again: what was paid for is replayed.'
+		    USING ERRCODE = 'PO423';
+	END IF;
+	RETURN a;
+END $$;
+
+-- The salt of an address that the run knows, or NULL.  As in prefix.c, a base URL
+-- below another is the same account.
+CREATE OR REPLACE FUNCTION payonce.run_salt(p_job bigint, p_account text,
+    p_address text) RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+BEGIN
+	RETURN (SELECT r.salt FROM payonce.run_address r
+	    WHERE r.job_id = p_job AND r.account = p_account
+	      AND (starts_with(r.address || '/', p_address || '/')
+	       OR starts_with(p_address || '/', r.address || '/')) LIMIT 1);
+END $$;
+
+-- The run's latest address of an account, if p_address is new and the run has
+-- something to replay.  A mistyped address at which nothing was bought is no
+-- obstacle.
+CREATE OR REPLACE FUNCTION payonce.run_former_address(p_job bigint,
+    p_account text, p_address text) RETURNS payonce.run_address
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+BEGIN
+	RETURN (SELECT r FROM payonce.run_address r
+	    WHERE r.job_id = p_job AND r.account = p_account
+	      AND payonce.run_salt(p_job, p_account, p_address) IS NULL
+	      AND (EXISTS (SELECT FROM payonce.generation_task t
+		    WHERE t.job_id = p_job AND (t.submit_started_at IS NOT NULL
+		       OR t.finished_at IS NULL))
+	       OR EXISTS (SELECT FROM payonce.run_upload u WHERE u.job_id = p_job))
+	    ORDER BY r.added_at DESC LIMIT 1);
+END $$;
+
+-- The salt for a request to this address, which the run then remembers.
+-- p_choice says what a new address gets: the former one's answers ('replay') or
+-- its own ('buy').
+CREATE OR REPLACE FUNCTION payonce.run_locate(p_job bigint, p_account text,
+    p_address text, p_choice text) RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+DECLARE
+	v_salt	text := payonce.run_salt(p_job, p_account, p_address);
+	v_old	payonce.run_address;
+BEGIN
+	IF v_salt IS NOT NULL OR p_address IS NULL THEN
+		RETURN v_salt;
+	END IF;
+	v_old := payonce.run_former_address(p_job, p_account, p_address);
+	IF v_old.address IS NULL THEN
+		DELETE FROM payonce.run_address r
+		 WHERE r.job_id = p_job AND r.account = p_account;
+	ELSIF p_choice IS NULL THEN
+		RAISE 'this run has answers from % at %, but that account is now '
+		    'at %. Nothing was sent. Give `payonce run` --new-address '
+		    'replay or --new-address buy, or PUT '
+		    '/run/NAME/ATTEMPT?new_address=replay or buy.', p_account,
+		    v_old.address, p_address USING ERRCODE = 'PO421';
+	END IF;
+	v_salt := CASE WHEN v_old.address IS NULL THEN ''
+	    WHEN p_choice = 'replay' THEN v_old.salt ELSE p_address END;
+	INSERT INTO payonce.run_address VALUES (p_job, p_account, p_address, v_salt)
+	    ON CONFLICT DO NOTHING;
+	RETURN v_salt;
+END $$;
+
+-- Takes a task's key, so that no attempt gets its response again.
+CREATE OR REPLACE FUNCTION payonce.run_release_key(t payonce.generation_task,
+    p_actor text, p_note text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+BEGIN
+	UPDATE payonce.generation_task u SET dedupe_key = NULL WHERE u.id = t.id;
+	-- Without its key, the task would be taken for an undelivered plain call.
+	UPDATE payonce.call c SET is_answered = true WHERE c.task_id = t.id;
+	UPDATE payonce.run_call c SET is_buyer = false, is_received = false,
+	       task_id = CASE WHEN c.is_received THEN t.id ELSE c.task_id END
+	 WHERE c.job_id = t.job_id AND c.print = payonce.run_print_of(t.dedupe_key)
+	   AND c.n = payonce.run_n_of(t.dedupe_key);
+	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
+	    reason, detail, actor)
+	VALUES (t.id, t.attempt, t.status, t.status, 'given_up', p_note, p_actor);
+	PERFORM set_config('synchronous_commit', NULL, true);
+END $$;
+
+-- The task of the last response that an attempt got, or with NULL that any did.
+-- Attempts of 0.4.0 have recorded neither the task nor the time.
+CREATE OR REPLACE FUNCTION payonce.run_last(p_job bigint, p_attempt text)
+RETURNS bigint
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN (SELECT t.id FROM (SELECT coalesce(c.task_id, (
+		    SELECT k.id FROM payonce.generation_task k, payonce.job j
+		     WHERE j.id = p_job AND k.dedupe_key = payonce.run_key(
+			j.dedupe_key, c.print COLLATE "default", c.n))) AS id,
+		    c.received_at
+		  FROM payonce.run_call c
+		 WHERE c.job_id = p_job AND (c.attempt = p_attempt) IS NOT FALSE
+		   AND (c.is_received OR c.task_id IS NOT NULL)
+		 ORDER BY 2 DESC NULLS LAST, 1 DESC) s
+	      JOIN payonce.generation_task t USING (id)
+	     WHERE t.status <> 'OUTCOME_UNKNOWN' AND NOT payonce.run_is_void(t.id)
+	     ORDER BY s.received_at DESC NULLS LAST, s.id DESC LIMIT 1);
+END $$;
+
+-- --redo: gives up one answer, named by its task's number or as "last".  To
+-- repeat that changes nothing.
+CREATE OR REPLACE FUNCTION payonce.run_redo(p_job bigint, p_client text,
+    p_which text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	t	payonce.generation_task;
+	v_id	bigint := CASE WHEN p_which = 'last'
+		    THEN payonce.run_last(p_job, NULL)
+		    WHEN p_which ~ '^[0-9]{1,18}$' THEN p_which::bigint END;
+BEGIN
+	SELECT * INTO t FROM payonce.generation_task u
+	 WHERE u.id = v_id AND u.job_id = p_job FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RAISE '%', CASE p_which WHEN 'last'
+		    THEN 'this run has received no answer that could be given up'
+		    ELSE format('this run has no task %s', p_which) END
+		    USING ERRCODE = 'invalid_parameter_value';
+	ELSIF t.finished_at IS NULL THEN
+		RAISE 'task % %', t.id, CASE t.status WHEN 'OUTCOME_UNKNOWN'
+		    THEN 'is parked; --retry-parked buys it again'
+		    ELSE 'has not ended; wait for it, or cancel it' END
+		    USING ERRCODE = 'invalid_parameter_value';
+	ELSIF t.dedupe_key IS NOT NULL THEN
+		PERFORM payonce.run_release_key(t, p_client, '--redo');
+		INSERT INTO payonce.run_call (job_id, print, n, attempt)
+		VALUES (p_job, payonce.run_print_of(t.dedupe_key),
+		    payonce.run_n_of(t.dedupe_key), '') ON CONFLICT DO NOTHING;
+	END IF;
+END $$;
+
+-- Applies the parameters of PUT /run/NAME/ATTEMPT.  p_addresses: {account: URL}.
+CREATE OR REPLACE FUNCTION payonce.run_change(p_client text, p_run text,
+    p_attempt text, o jsonb, p_addresses jsonb) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_job	bigint;
+BEGIN
+	IF o->>'limit' !~ '^(none|[0-9]{1,12}([.][0-9]{1,12})?)$' THEN
+		RAISE 'limit must be an amount in USD such as 2.50, or none'
+		    USING ERRCODE = 'invalid_parameter_value';
+	ELSIF o->>'new_address' NOT IN ('replay', 'buy') THEN
+		RAISE 'new_address must be replay or buy'
+		    USING ERRCODE = 'invalid_parameter_value';
+	END IF;
+	v_job := payonce.run_job(p_run);
+	INSERT INTO payonce.run_attempt (job_id, attempt) VALUES (v_job, p_attempt)
+	    ON CONFLICT DO NOTHING;
+	UPDATE payonce.run_attempt a
+	   SET new_address = coalesce(o->>'new_address', a.new_address),
+	       killed_at = CASE WHEN o ? 'killed' THEN now() ELSE a.killed_at END
+	 WHERE a.attempt = p_attempt AND a.job_id = v_job;
+	PERFORM payonce.run_locate(v_job, e.key, e.value, o->>'new_address')
+	   FROM jsonb_each_text(p_addresses) e WHERE o ? 'new_address'
+	    AND (payonce.run_former_address(v_job, e.key, e.value)).address <> '';
+	PERFORM payonce.run_redo(v_job, p_client, w)
+	   FROM unnest(string_to_array(o->>'redo', ',')) w;
+	IF o ? 'limit' THEN
+		PERFORM payonce.run_limit(p_run, nullif(o->>'limit', 'none')::numeric);
+	END IF;
+	PERFORM set_config('synchronous_commit', NULL, true);
+END $$;
+
+-- A budget that a passed request would bypass, or NULL.
+CREATE OR REPLACE FUNCTION payonce.run_budget(p_job bigint) RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN (SELECT min(b.name) FROM payonce.budget b
+	    WHERE (b.job_id = p_job) IS NOT FALSE);
+END $$;
+
+-- --rebuy-below and --pass.  Both need an operator's rights, so a gateway's client
+-- cannot set them.  False: this database does not have that attempt.
+CREATE OR REPLACE FUNCTION payonce.run_decide(p_job bigint, p_attempt text,
+    p_actor text, p_below numeric, p_total numeric, p_passes text[])
+RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF p_passes <> '{}' AND payonce.run_budget(p_job) IS NOT NULL THEN
+		RAISE 'payonce: --pass would bypass the budget "%"',
+		    payonce.run_budget(p_job)
+		    USING ERRCODE = 'configuration_limit_exceeded';
+	END IF;
+	UPDATE payonce.run_attempt a
+	   SET rebuy_by = CASE WHEN p_below IS NOT NULL THEN p_actor END,
+	       rebuy_below = p_below, rebuy_total = p_total, passes = p_passes
+	 WHERE a.attempt = p_attempt AND a.job_id = p_job;
+	RETURN FOUND;
+END $$;
+
+-- Whether --pass covers a request.  p_paths are the spellings of its path.
+CREATE OR REPLACE FUNCTION payonce.run_pass(p_client text, p_name text,
+    p_attempt text, p_paths text[], OUT is_passed boolean, OUT state text,
+    OUT message text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	a	payonce.run_attempt;
+BEGIN
+	a := payonce.run_living_attempt((SELECT j.id FROM payonce.job j
+	    WHERE j.dedupe_key = payonce.run_job_key(p_client, p_name)), p_attempt);
+	is_passed := EXISTS (SELECT FROM unnest(a.passes) p, unnest(p_paths) q
+	    WHERE starts_with(q || '/', rtrim(p, '/') || '/'));
+	IF is_passed AND payonce.run_budget(a.job_id) IS NOT NULL THEN
+		RAISE '--pass would bypass the budget "%". Nothing was sent.',
+		    payonce.run_budget(a.job_id)
+		    USING ERRCODE = 'configuration_limit_exceeded';
+	END IF;
+EXCEPTION WHEN OTHERS THEN
+	state := SQLSTATE;
+	message := SQLERRM;
+END $$;
+
+-- Counts refused requests: [{client, name, attempt, code, path}, ...].  One whose
+-- key was refused has no client, and counts only for an attempt that has a row.
+CREATE OR REPLACE FUNCTION payonce.run_refused(p_requests json) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	INSERT INTO payonce.run_refusal AS f
+	SELECT u.job_id, r.attempt, r.code, r.path, count(*)
+	  FROM json_to_recordset(p_requests) AS r(client text, name text,
+		attempt text, code text, path text),
+	       LATERAL (SELECT j.id FROM payonce.job j
+		WHERE j.id = CASE WHEN r.client = '' THEN (SELECT min(a.job_id)
+			FROM payonce.run_attempt a JOIN payonce.run n USING (job_id)
+			WHERE a.attempt = r.attempt AND n.name = r.name)
+		    ELSE (SELECT k.id FROM payonce.job k WHERE k.dedupe_key
+			= payonce.run_job_key(r.client, r.name)) END
+		  FOR KEY SHARE SKIP LOCKED) u(job_id)
+	 GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4
+	    ON CONFLICT (job_id, attempt, code, path)
+	    DO UPDATE SET calls = f.calls + excluded.calls;
+END $$;

@@ -1,0 +1,113 @@
+-- run_limit.sql - what a named run has spent, and its limit.
+
+-- As count_spend(), so that a limit need not add up all tasks of its run before
+-- each purchase.  Rows are only appended here: ending tasks wait for no lock.
+CREATE OR REPLACE FUNCTION payonce.count_run_spend() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+BEGIN
+	INSERT INTO payonce.run_spend
+	SELECT NEW.job_id, coalesce(c.currency, 'USD'), c.cost
+	  FROM (VALUES (NEW.currency, CASE WHEN num_nonnulls(
+		    NEW.submit_started_at, NEW.cost_actual) > 0
+		THEN coalesce(NEW.cost_actual, NEW.cost_estimated) END),
+	    (OLD.currency, CASE WHEN OLD.finished_at IS NOT NULL
+		    AND num_nonnulls(OLD.submit_started_at, OLD.cost_actual) > 0
+		THEN -coalesce(OLD.cost_actual, OLD.cost_estimated) END))
+	    AS c(currency, cost)
+	 WHERE c.cost <> 0 AND (SELECT j.dedupe_key LIKE 'payonce-run %'
+		FROM payonce.job j WHERE j.id = NEW.job_id);
+	RETURN NULL;
+END $$;
+
+CREATE OR REPLACE TRIGGER count_run_spend
+    AFTER UPDATE OF finished_at, cost_actual, cost_estimated, currency
+    ON payonce.generation_task FOR EACH ROW
+    WHEN (NEW.job_id IS NOT NULL AND NEW.finished_at IS NOT NULL
+    AND coalesce(NEW.dedupe_key LIKE 'payonce-run %', NEW.step IS NULL))
+    EXECUTE FUNCTION payonce.count_run_spend();
+
+CREATE OR REPLACE FUNCTION payonce.add_up_run_spend(p_job bigint) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_bitmapscan = off
+AS $$
+BEGIN
+	IF (SELECT count(*) FROM payonce.run_spend s WHERE s.job_id = p_job) > 32
+	    AND pg_try_advisory_xact_lock('payonce.run_spend'::regclass::oid::int,
+	    hashint8(p_job)) THEN
+		WITH old AS (DELETE FROM payonce.run_spend s
+			WHERE s.job_id = p_job RETURNING s.*)
+		INSERT INTO payonce.run_spend SELECT p_job, o.currency,
+		    sum(o.spent) FROM old o GROUP BY o.currency;
+	END IF;
+END $$;
+
+-- budget_used() for a run's limit.  "+ 0" keeps the plan off the job's index.
+CREATE OR REPLACE FUNCTION payonce.run_used(p_job bigint, OUT spent numeric,
+    OUT reserved numeric)
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
+AS $$
+BEGIN
+	SELECT coalesce(sum(a.spent - a.estimated), 0) + (
+		SELECT coalesce(sum(s.spent), 0) FROM payonce.run_spend s
+		 WHERE s.job_id = p_job AND s.currency = 'USD'),
+	    coalesce(sum(a.estimated + a.at_risk), 0)
+	  INTO spent, reserved FROM payonce.attempt_cost a
+	 WHERE (a.status IN ('RUNNING', 'SUBMITTED')
+	    OR a.status = 'OUTCOME_UNKNOWN')
+	   AND a.job_id + 0 = p_job AND coalesce(a.currency, 'USD') = 'USD';
+END $$;
+
+-- A run's limit is a budget of its job.  NULL removes it.
+CREATE OR REPLACE FUNCTION payonce.run_limit(p_run text, p_amount numeric)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_job	bigint := payonce.run_job(p_run);
+	v_name	text := (SELECT format('run %s (job %s)', r.name, r.job_id)
+		    FROM payonce.run r WHERE r.job_id = v_job);
+BEGIN
+	IF p_amount IS NOT DISTINCT FROM (SELECT b.hard FROM payonce.budget b
+	    WHERE b.name = v_name) THEN
+		RETURN;
+	END IF;
+	PERFORM payonce.lock_budgets();
+	DELETE FROM payonce.alert a WHERE a.budget = v_name;
+	DELETE FROM payonce.budget b WHERE b.name = v_name;
+	INSERT INTO payonce.budget (name, hard, currency, per, job_id, by_host)
+	SELECT v_name, p_amount, 'USD', 'ever', v_job, 'payonce run'
+	 WHERE p_amount IS NOT NULL;
+	UPDATE payonce.generation_task t
+	   SET due = true, run_at = clock_timestamp()
+	 WHERE t.id IN (SELECT s.id FROM payonce.generation_task s
+		 WHERE s.job_id = v_job AND s.reason IN ('budget', 'reserved')
+		   AND s.status IN ('PENDING', 'RUNNING') AND NOT s.due
+		   FOR NO KEY UPDATE SKIP LOCKED);
+	PERFORM set_config('synchronous_commit', NULL, true);
+END $$;
+
+-- A run's limit and sums are purged with it.
+CREATE OR REPLACE FUNCTION payonce.run_purged() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	DELETE FROM payonce.run_spend s WHERE s.job_id = OLD.id;
+	WITH gone AS (DELETE FROM payonce.budget b
+		WHERE b.job_id = OLD.id AND b.by_host = 'payonce run'
+		RETURNING b.name)
+	DELETE FROM payonce.alert a WHERE a.budget IN (TABLE gone);
+	RETURN NULL;
+END $$;
+
+CREATE OR REPLACE TRIGGER run_purged AFTER DELETE ON payonce.job FOR EACH ROW
+    WHEN (OLD.dedupe_key LIKE 'payonce-run %')
+    EXECUTE FUNCTION payonce.run_purged();

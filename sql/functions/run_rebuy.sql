@@ -1,0 +1,124 @@
+-- run_rebuy.sql - the user's standing decision for one attempt, --rebuy-below.
+--
+-- It differs from unknown { } (resend.sql) in that only the program's own retry
+-- buys a call again.  So the vendor gets no request that it would not have got
+-- without payonce.
+
+-- What buying a task again counts against the run's total; NULL: not covered.
+CREATE OR REPLACE FUNCTION payonce.run_rebuy_cost(a payonce.run_attempt,
+    t payonce.generation_task) RETURNS numeric
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN (SELECT p.cost FROM payonce.resend_price(t) p
+	    WHERE p.currency = 'USD' AND p.cost < a.rebuy_below
+	      AND p.cost + payonce.resend_sum('run ' || a.job_id, '-infinity')
+		<= a.rebuy_total);
+END $$;
+
+-- Releases the key of a call that the provider has answered with an error, if the
+-- decision covers it.  A refusal by the model is an answer, and stays.
+CREATE OR REPLACE FUNCTION payonce.run_release_error(a payonce.run_attempt,
+    p_key text) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+DECLARE
+	t	payonce.generation_task;
+	v_cost	numeric;
+BEGIN
+	SELECT * INTO t FROM payonce.generation_task u
+	 WHERE u.dedupe_key = p_key AND (u.status = 'FAILED') IS TRUE
+	   AND u.result @? '$.*.**{0 to 3}.error ? (@ != null)'
+	   FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RETURN false;
+	END IF;
+	-- If the program had asked again, that answer is replayed for free.
+	IF payonce.run_find_or_release(payonce.run_key(payonce.run_of(p_key),
+	    payonce.run_print_of(p_key), payonce.run_n_of(p_key) + 1)) IS NULL THEN
+		IF NOT payonce.lock_resends() THEN
+			RAISE lock_not_available;
+		END IF;
+		v_cost := payonce.run_rebuy_cost(a, t);
+		IF v_cost IS NULL THEN
+			RETURN false;
+		END IF;
+		INSERT INTO payonce.past_attempt (task_id, attempt, status, reason,
+		    provider, model, submit_started_at, action, superseded_by,
+		    resend_cost, resend_scope)
+		VALUES (t.id, t.attempt, t.status, t.reason, t.provider, t.model,
+		    t.submit_started_at, 'given_up', a.rebuy_by, v_cost,
+		    'run ' || a.job_id);
+	END IF;
+	PERFORM payonce.run_release_key(t, a.rebuy_by,
+	    format('--rebuy-below %s', a.rebuy_below));
+	RETURN true;
+END $$;
+
+-- The caller with slot p_token waits for a parked task.  p_is_retry: this request
+-- has not been sent for it yet.  Returns what the gateway does:
+--   'wait'   the task was requeued;
+--   'cut'    close the connection, as the provider did, so that the caller retries;
+--   'later'  the kind is held;
+--   NULL     the decision does not cover the task.
+CREATE OR REPLACE FUNCTION payonce.run_rebuy(p_token text, p_task bigint,
+    p_is_retry boolean) RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	a	payonce.run_attempt;
+	t	payonce.generation_task;
+	v_cost	numeric;
+BEGIN
+	SELECT u.* INTO a FROM payonce.run_call c
+	  JOIN payonce.run_attempt u USING (job_id, attempt)
+	 WHERE c.token = p_token AND u.rebuy_by IS NOT NULL
+	   AND u.killed_at IS NULL;
+	SELECT * INTO t FROM payonce.generation_task g
+	 WHERE g.id = p_task AND g.job_id = a.job_id
+	   AND g.status = 'OUTCOME_UNKNOWN' AND payonce.may_resend(g)
+	   AND (payonce.request_is_over(g.reason) OR g.reason = 'timeout'
+	    OR (g.send_until > clock_timestamp()) IS NOT TRUE)
+	   AND payonce.silent_sender(g.id, g.attempt) IS NULL
+	   FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RETURN NULL;
+	ELSIF payonce.is_barred(t, payonce.barrier_floor())
+	    OR NOT payonce.lock_resends() THEN
+		RETURN 'later';
+	END IF;
+	v_cost := payonce.run_rebuy_cost(a, t);
+	IF v_cost IS NULL THEN
+		RETURN NULL;
+	ELSIF NOT p_is_retry THEN
+		RETURN 'cut';
+	ELSIF payonce.hold_is_brief(t.kind) THEN
+		RETURN 'later';
+	END IF;
+	PERFORM payonce.requeue_decided(t, a.rebuy_by, format('--rebuy-below %s, '
+	    'at most %s in all', a.rebuy_below, a.rebuy_total), v_cost,
+	    'run ' || a.job_id);
+	PERFORM set_config('synchronous_commit', NULL, true);
+	RETURN 'wait';
+END $$;
+
+-- Whether the newest task of a kind belongs to an attempt with a decision.  Such a
+-- program retries by itself, and the breaker's hold would use up its retries.
+CREATE OR REPLACE FUNCTION payonce.run_retries_itself(p_kind text) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF NOT EXISTS (SELECT FROM payonce.run_attempt a
+	    WHERE a.rebuy_by IS NOT NULL) THEN
+		RETURN false;
+	END IF;
+	RETURN (SELECT a.rebuy_by IS NOT NULL FROM payonce.run_attempt a
+	    WHERE a.job_id = (SELECT t.job_id FROM payonce.generation_task t
+		WHERE t.kind = p_kind ORDER BY t.updated_at DESC LIMIT 1)
+	    ORDER BY a.began_at DESC LIMIT 1) IS TRUE;
+END $$;

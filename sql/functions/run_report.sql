@@ -1,0 +1,291 @@
+-- run_report.sql - what an attempt of a named run has cost, and why it missed.
+
+-- The number of characters with which both texts begin.
+CREATE OR REPLACE FUNCTION payonce.common_length(a text, b text) RETURNS int
+LANGUAGE plpgsql IMMUTABLE STRICT SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_low	int := 0;
+	v_high	int := least(length(a), length(b));
+	v_mid	int;
+BEGIN
+	WHILE v_low < v_high LOOP
+		v_mid := (v_low + v_high + 1) / 2;
+		IF left(a, v_mid) = left(b, v_mid) THEN
+			v_low := v_mid;
+		ELSE
+			v_high := v_mid - 1;
+		END IF;
+	END LOOP;
+	RETURN v_low;
+END $$;
+
+-- The first place at which two values differ, and the JSON of both around it.
+-- A value that is absent is NULL, and so is the path if they are equal.
+CREATE OR REPLACE FUNCTION payonce.first_difference(a jsonb, b jsonb,
+    OUT path text, OUT old text, OUT new text)
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_key	text;
+	v_index	int;
+	v_from	int;
+BEGIN
+	IF a = b THEN
+		RETURN;
+	END IF;
+	path := '';
+	WHILE jsonb_typeof(a) = jsonb_typeof(b)
+	    AND jsonb_typeof(a) IN ('object', 'array') LOOP
+		IF jsonb_typeof(a) = 'object' THEN
+			SELECT k INTO v_key FROM jsonb_object_keys(a || b) k
+			 WHERE a->k IS DISTINCT FROM b->k LIMIT 1;
+			path := path || CASE WHEN v_key !~ '^[A-Za-z_][\w-]*$'
+			    THEN '[' || to_json(left(v_key, 60)) || ']'
+			    WHEN path = '' THEN v_key ELSE '.' || v_key END;
+			SELECT a->v_key, b->v_key INTO a, b;
+		ELSE
+			SELECT min(n) - 1 INTO v_index
+			  FROM jsonb_array_elements(a) WITH ORDINALITY x(v, n)
+			  FULL JOIN jsonb_array_elements(b) WITH ORDINALITY y(v, n)
+				USING (n)
+			 WHERE x.v IS DISTINCT FROM y.v;
+			path := format('%s[%s]', path, v_index);
+			SELECT a->v_index, b->v_index INTO a, b;
+		END IF;
+	END LOOP;
+	v_from := greatest(1, payonce.common_length(a::text, b::text) - 50);
+	SELECT min(s.part) FILTER (WHERE v.is_old),
+	    min(s.part) FILTER (WHERE NOT v.is_old) INTO old, new
+	  FROM (VALUES (a::text, true), (b::text, false)) v(json, is_old),
+	       LATERAL (SELECT CASE WHEN v_from > 1 THEN '...' ELSE '' END
+		|| substr(v.json, v_from, 120) || CASE WHEN length(v.json)
+		>= v_from + 120 THEN '...' ELSE '' END) s(part);
+END $$;
+
+-- A task's model and input without the labels, which are paths such as "a.b".
+CREATE OR REPLACE FUNCTION payonce.run_request(p_task bigint, p_labels text[])
+RETURNS jsonb LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v	jsonb := (SELECT jsonb_build_object('model', t.model) || t.input
+		    FROM payonce.generation_task t WHERE t.id = p_task);
+	v_label	text;
+BEGIN
+	FOREACH v_label IN ARRAY coalesce(p_labels, '{}') LOOP
+		IF v #> string_to_array(v_label, '.') IS NOT NULL THEN
+			v := v #- string_to_array(v_label, '.');
+		END IF;
+	END LOOP;
+	RETURN v;
+END $$;
+
+-- If an attempt has bought calls and left older answers unused: its first such
+-- call, the most similar of the oldest 100 unused ones, and their difference.
+-- Without p_attempt it is the latest attempt that bought something.
+CREATE OR REPLACE FUNCTION payonce.run_difference(p_job bigint, p_attempt text,
+    p_labels text[])
+RETURNS TABLE (task bigint, old_task bigint, unused bigint, path text, old text,
+    new text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_kind	text;
+	v_new	jsonb;
+	v_text	text;
+	v_old	bigint[];
+BEGIN
+	IF p_attempt IS NULL THEN
+		SELECT u.attempt INTO p_attempt FROM payonce.run_use u
+		 WHERE u.job_id = p_job AND NOT u.is_replay
+		 ORDER BY u.task_id DESC LIMIT 1;
+	END IF;
+	WITH used AS MATERIALIZED (SELECT u.task_id, u.is_replay
+		  FROM payonce.run_use u
+		 WHERE u.job_id = p_job AND u.attempt = p_attempt),
+	left_over AS MATERIALIZED (SELECT t.id, t.kind
+		  FROM payonce.generation_task t
+		 WHERE t.job_id = p_job AND t.status = 'SUCCEEDED'
+		   AND t.dedupe_key IS NOT NULL AND t.purged_at IS NULL
+		   AND t.id < (SELECT min(u.task_id) FROM used u
+			WHERE NOT u.is_replay)
+		EXCEPT SELECT t.id, t.kind FROM used u
+		  JOIN payonce.generation_task t ON t.id = u.task_id)
+	SELECT t.id, t.kind, (SELECT count(*) FROM left_over), ARRAY(
+	    SELECT l.id FROM left_over l WHERE l.kind = t.kind ORDER BY 1 LIMIT 100)
+	  INTO task, v_kind, unused, v_old
+	  FROM used u JOIN payonce.generation_task t ON t.id = u.task_id
+	 WHERE NOT u.is_replay AND t.purged_at IS NULL
+	   AND t.kind IN (SELECT l.kind FROM left_over l)
+	   AND NOT payonce.run_is_redone(p_job, payonce.run_print_of(t.dedupe_key),
+		payonce.run_n_of(t.dedupe_key))
+	 ORDER BY t.id LIMIT 1;
+	IF v_kind IS NULL THEN
+		RETURN;
+	END IF;
+	v_new := payonce.run_request(task, p_labels);
+	v_text := v_new::text;
+	-- The gateway's other calls wait meanwhile, so large requests get fewer.
+	SELECT o.id INTO old_task
+	  FROM unnest(v_old[:1 + 10000000 / (length(v_text) + 1)]) o(id),
+	       LATERAL (SELECT payonce.run_request(o.id, p_labels)::text OFFSET 0)
+		r(json)
+	 ORDER BY payonce.common_length(left(r.json, 30000), left(v_text, 30000))
+	    + payonce.common_length(reverse(right(r.json, 30000)),
+		reverse(right(v_text, 30000))) DESC, o.id LIMIT 1;
+	SELECT * INTO path, old, new FROM payonce.first_difference(
+	    payonce.run_request(old_task, p_labels), v_new);
+	RETURN NEXT;
+END $$;
+
+-- The counts and sums of an attempt.  A call that was requeued since the attempt
+-- began counts as bought, and what its lost attempts may have cost as at risk.
+CREATE OR REPLACE FUNCTION payonce.run_totals(p_job bigint, p_attempt text,
+    OUT body jsonb, OUT is_running boolean)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	WITH touched AS MATERIALIZED (
+		SELECT t.id, t.status, coalesce(t.currency, 'USD') AS currency,
+		    coalesce(t.cost_actual, t.cost_estimated) AS cost,
+		    t.cost_actual IS NULL AS is_estimate, p.lost, p.at_risk,
+		    CASE WHEN t.status = 'OUTCOME_UNKNOWN' THEN 'at_risk'
+			WHEN c.is_buyer OR p.lost > 0 THEN 'spent'
+			ELSE 'saved' END AS class
+		  FROM payonce.run_call c
+		  JOIN payonce.job j ON j.id = c.job_id
+		  JOIN payonce.generation_task t ON t.dedupe_key = payonce.run_key(
+			j.dedupe_key, c.print COLLATE "default", c.n)
+		  LEFT JOIN payonce.run_attempt a
+		    ON a.attempt = c.attempt AND a.job_id = c.job_id
+		 CROSS JOIN LATERAL (SELECT count(*) AS lost,
+			sum(coalesce(p.cost_actual, p.cost_estimated)) AS at_risk
+			  FROM payonce.past_attempt p
+			 WHERE t.attempt > 1 AND p.task_id = t.id
+			   AND p.action = 'requeue'
+			   AND (c.is_buyer OR p.superseded_at >= a.began_at)) p
+		 WHERE c.job_id = p_job AND c.attempt = p_attempt
+		   AND (c.is_buyer OR c.is_received OR c.token IS NOT NULL
+		    OR c.task_id = t.id OR t.status = 'OUTCOME_UNKNOWN')
+		   AND (t.submit_started_at IS NOT NULL OR (t.finished_at IS NULL
+			AND t.reason IS DISTINCT FROM 'budget'))),
+	sums AS (SELECT m.class, u.currency, sum(m.cost) AS cost FROM touched u,
+		LATERAL (VALUES (u.class, u.cost), ('at_risk', u.at_risk))
+		    m(class, cost)
+		WHERE m.cost IS NOT NULL GROUP BY 1, 2)
+	SELECT jsonb_build_object(
+	    'replayed', count(*) FILTER (WHERE u.class = 'saved'),
+	    'bought', count(*) FILTER (WHERE u.class = 'spent'),
+	    'unpriced', count(*) FILTER (WHERE u.cost IS NULL),
+	    'estimated', count(u.cost) FILTER (WHERE u.is_estimate),
+	    'parked', count(*) FILTER (WHERE u.class = 'at_risk'),
+	    'parked_task', min(u.id) FILTER (WHERE u.class = 'at_risk'),
+	    'rebought', coalesce(sum(u.lost), 0))
+	    || (SELECT jsonb_object_agg(k, (SELECT coalesce(jsonb_object_agg(
+		s.currency, s.cost::text), '{}') FROM sums s WHERE s.class = k))
+		FROM unnest('{saved,spent,at_risk}'::text[]) k),
+	    coalesce(bool_or(u.status IN ('RUNNING', 'SUBMITTED')), false)
+	  INTO body, is_running FROM touched u;
+END $$;
+
+-- Why calls of a run have been queued for over a second: 'reservation', 'slot' or
+-- NULL.  "+ 0" keeps the plan off the job's index.
+CREATE OR REPLACE FUNCTION payonce.run_waiting(p_job bigint) RETURNS jsonb
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN (SELECT jsonb_build_object('for', CASE WHEN q.is_reserved
+		THEN 'reservation' ELSE 'slot' END, 'kind', q.kind,
+		'calls', q.calls, 'running', r.calls)
+	  FROM (SELECT t.kind, count(*) AS calls,
+		    bool_or(t.reason = 'reserved') AS is_reserved
+		  FROM payonce.call c
+		  JOIN payonce.generation_task t ON t.id = c.task_id
+		 WHERE NOT c.is_answered AND t.status = 'PENDING'
+		   AND t.job_id + 0 = p_job
+		   AND t.created_at < now() - interval '0.5 seconds'
+		 GROUP BY 1) q,
+	       LATERAL (SELECT count(*) FROM payonce.generation_task t
+		WHERE t.kind = q.kind AND t.status IN ('RUNNING', 'SUBMITTED'))
+		r(calls)
+	 WHERE q.is_reserved OR r.calls >= (SELECT min(nullif(
+		(h.kinds->>q.kind)::int, 0)) FROM payonce.host h
+		WHERE h.left_at IS NULL) LIMIT 1);
+END $$;
+
+-- GET and PUT /run/NAME/ATTEMPT, with the query's parameters in o.  is_running: a
+-- response has reached its caller but not yet its row, so the cost will change.
+-- p_is_last: the gateway will not ask again even then.
+CREATE OR REPLACE FUNCTION payonce.run_summary(p_client text, p_name text,
+    p_attempt text, p_is_put boolean, o jsonb, p_is_last boolean,
+    p_addresses jsonb, p_labels text[], OUT body jsonb, OUT is_running boolean,
+    OUT state text, OUT message text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_run	text := payonce.run_job_key(p_client, p_name);
+	v_job	bigint;
+BEGIN
+	IF p_is_put THEN
+		PERFORM payonce.run_change(p_client, v_run, p_attempt, o,
+		    p_addresses);
+	END IF;
+	SELECT j.id INTO v_job FROM payonce.job j WHERE j.dedupe_key = v_run;
+	IF o ? 'waiting' THEN
+		body := jsonb_build_object('waiting', payonce.run_waiting(v_job));
+		RETURN;
+	END IF;
+	SELECT * INTO body, is_running FROM payonce.run_totals(v_job, p_attempt);
+	body := body || jsonb_build_object('name', p_name, 'job_id', v_job,
+	    'limit', (SELECT b.hard::text FROM payonce.budget b
+		WHERE b.job_id = v_job AND b.by_host = 'payonce run'),
+	    'arrived', (SELECT count(*) FROM payonce.run_call c
+		WHERE c.job_id = v_job AND c.attempt = p_attempt),
+	    'budget', payonce.run_budget(v_job),
+	    'has_decision', EXISTS (SELECT FROM payonce.kind k
+		WHERE k.resend_by IS NOT NULL),
+	    'moved', (SELECT coalesce(jsonb_agg(jsonb_build_object('account', e.key,
+		'from', f.address, 'to', e.value)), '[]')
+		FROM jsonb_each_text(p_addresses) e,
+		    payonce.run_former_address(v_job, e.key, e.value) f
+		WHERE f.address IS NOT NULL),
+	    'refused', (SELECT coalesce(sum(f.calls), 0) FROM payonce.run_refusal f
+		WHERE f.job_id = v_job AND f.attempt = p_attempt
+		  AND f.code <> 'passed'),
+	    'causes', (SELECT coalesce(jsonb_agg(s), '[]') FROM (
+		SELECT f.code, sum(f.calls) AS calls, min(nullif(f.path, '')) AS path,
+		    count(nullif(f.path, '')) AS paths
+		  FROM payonce.run_refusal f
+		 WHERE f.job_id = v_job AND f.attempt = p_attempt
+		 GROUP BY 1 ORDER BY 1) s));
+	IF o ? 'settled' AND (p_is_last OR NOT is_running) THEN
+		body := body || jsonb_build_object(
+		    'last_task', payonce.run_last(v_job, p_attempt),
+		    'difference', (SELECT to_jsonb(d)
+			FROM payonce.run_difference(v_job, p_attempt, p_labels) d));
+	END IF;
+EXCEPTION WHEN OTHERS THEN
+	state := SQLSTATE;
+	message := regexp_replace(SQLERRM, '^payonce: ', '');
+END $$;
+
+-- run_summary() for the gateway of 0.4.0.
+CREATE OR REPLACE FUNCTION payonce.run_report(p_client text, p_name text,
+    p_attempt text, p_limit text, OUT body json, OUT is_running boolean,
+    OUT state text, OUT message text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	SELECT (s.body - 'causes')::json, s.is_running, s.state, s.message
+	  INTO body, is_running, state, message
+	  FROM payonce.run_summary($1, $2, $3, $4 IS NOT NULL,
+	    jsonb_strip_nulls(jsonb_build_object('limit', $4)), false, '{}', '{}') s;
+END $$;
