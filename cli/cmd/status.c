@@ -496,16 +496,15 @@ pauses_list(const struct cli *cli, const PGresult *pauses)
 		words_span(db_i64(pauses, i, "left_s", 0), left,
 		    sizeof(left));
 		(void)printf("%spaused%s %s on %s, %s left (%s): %s%s\n"
-		    "%s%s%s"
 		    "     back: by itself; a reload of payonced (SIGHUP) tries "
 		    "at once\n", colour_on(cli, COLOUR_YELLOW),
 		    colour_off(cli, COLOUR_YELLOW), db_text(pauses, i, "kind"),
 		    db_text(pauses, i, "owner"), left, reason,
 		    strcmp(reason, "throttled") == 0 ?
 		    "the provider asks for patience" :
-		    "nothing can be sent", detail != NULL ? detail : "",
-		    model != NULL ? "     only the model" : "",
-		    model != NULL ? model : "", model != NULL ? "\n" : "");
+		    "nothing can be sent", detail != NULL ? detail : "");
+		if (model != NULL)
+			(void)printf("     only the model%s\n", model);
 		mem_free(model);
 		mem_free(detail);
 	}

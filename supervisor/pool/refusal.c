@@ -194,7 +194,9 @@ decide_account(struct refusal_history *h, struct refused_task *t,
 
 	if (!is_403 && !is_401 && !has_status(r, "400"))
 		return REFUSAL_STOP_KIND;
+	/* A 400 is the account's by a rule, which often tests its code. */
 	if (mentions(r, about_account) ||
+	    (!is_401 && !is_403 && has_word(r->body, about_account)) ||
 	    (is_401 && mentions(r, about_any_key)))
 		return decide_named(h, t);
 	if ((is_401 || is_403) && (mentions(r, about_access) || names_model(r)))

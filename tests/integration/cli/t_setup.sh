@@ -110,9 +110,12 @@ err 'next: sudo payonce setup'
 # --- a vendor gets all its APIs, unless its key is for another base ------------
 setup 0 openai --dry-run </dev/null
 out '^todo  conf .*kind essay { provider = openai .*concurrency = 64 }$'
-for api in chat edit embeddings image speech transcription; do
+for api in chat edit embeddings image transcription; do
 	out "^todo  kind .*openai_$api { provider = openai_$api .*concurrency = 64 }$"
 done
+no_out 'openai_speech'
+setup 2 gemini_veo --dry-run </dev/null
+err 'gemini_veo is retired: '
 setup 0 openai_chat --dry-run </dev/null
 no_out '^todo  kind '
 setup 0 bedrock --dry-run </dev/null
