@@ -215,8 +215,9 @@ def crash_database(site, chance):
     return {}
 
 
-def tags_in(server):
-    return set(TAG.findall(str(server.db.ask("SELECT input FROM payonce.generation_task"))))
+def tags_in(server, condition="true"):
+    return set(TAG.findall(str(server.db.ask(
+        f"SELECT input FROM payonce.generation_task WHERE {condition}"))))
 
 
 @fault("database")
@@ -230,7 +231,8 @@ def failover(site, chance):
         down = processes.poll(lambda: [host for host in site.hosts if not host.is_running()], 4)
         neighbor = (down or [neighbor])[0]
     cluster.cut_replication()
-    kept = tags_in(cluster.standby)
+    kept, canceled = tags_in(cluster.standby), tags_in(cluster.standby, "status = 'CANCELED'")
+    tasks = [row["id"] for row in cluster.standby.db.ask("SELECT id FROM payonce.generation_task")]
     time.sleep(lag)
     processes.poll(lambda: any(charge["tag"] not in kept and charge["host"] != "retired"
                                for charge in history.of("charge")[-20:]), 20)
@@ -246,7 +248,8 @@ def failover(site, chance):
             neighbor.start()
             history.add("fault", name="kill-host", lane="host", host=neighbor.name, began=failed,
                         senders=senders(victims))
-    return {"failed": failed, "promoted": promoted, "kept": sorted(kept)}
+    return {"failed": failed, "promoted": promoted, "kept": sorted(kept),
+            "kept_cancels": sorted(canceled), "kept_tasks": tasks}
 
 
 @fault("vendor")

@@ -1,6 +1,7 @@
 """One run of the audit.  It only records; verdict.py judges."""
 
 import concurrent.futures
+import contextlib
 import json
 import random
 import re
@@ -9,17 +10,20 @@ import threading
 import time
 
 import faults
-from harness import clients, processes
+from harness import clients, postgres, processes
 from harness.history import describe, tag_in
 from harness.installation import CONCURRENCY
 from harness.web import Balancer
+from policies import CONTENT_DAYS
 from traffic import Traffic
+from ways import OVER_BUDGET, WAYS
 
 DEADLINE = 60
-ROWS = """SELECT id, kind, status, reason, detail, input, result, files_host, remote_request_id,
+ROWS = f"""SELECT id, kind, status, reason, detail, input, result, files_host, remote_request_id,
     extract(epoch FROM submit_started_at) AS marked, extract(epoch FROM parked_at) AS parked,
-    ARRAY(SELECT parent FROM payonce.task_dep WHERE child = id) AS parents
-    FROM payonce.generation_task WHERE %s OR finished_at IS NULL ORDER BY id"""
+    ARRAY(SELECT parent FROM payonce.task_dep WHERE child = id) AS parents,
+    {OVER_BUDGET} AS is_over_budget
+    FROM payonce.generation_task t WHERE %s OR finished_at IS NULL ORDER BY id"""
 TRANSITIONS = """SELECT t.id, t.kind, e.to_status AS status, e.reason, e.host,
     extract(epoch FROM e.at) AS logged,
     ARRAY(SELECT parent FROM payonce.task_dep WHERE child = t.id) AS parents
@@ -41,6 +45,11 @@ def in_background(function):
     return future
 
 
+def tasks_of(site, tags):
+    """The tag of each of their billed tasks."""
+    return {c["task"]: c["tag"] for c in site.history.of("charge") if c["tag"] in tags}
+
+
 def make_past(site, traffic):
     """Tasks to purge: a host serves some orders and retires, and its rows are backdated."""
     host = site.add_host("retired")
@@ -56,9 +65,47 @@ def make_past(site, traffic):
     host.kill()
     site.hosts.remove(host)
     shutil.rmtree(host.dir)
-    site.db.execute("""SET LOCAL session_replication_role = replica;
-        UPDATE payonce.generation_task SET created_at = created_at - interval '30 days',
-            finished_at = finished_at - interval '30 days'""")
+    for order, age in zip(traffic.old, traffic.ages, strict=True):
+        site.db.execute(f"""SET LOCAL session_replication_role = replica;
+            WITH own AS (SELECT id, job_id FROM payonce.generation_task WHERE id = ANY (%s))
+            UPDATE payonce.generation_task SET created_at = created_at - interval '{age} days',
+                finished_at = finished_at - interval '{age} days'
+            WHERE id IN (SELECT id FROM own) OR job_id IN (SELECT job_id FROM own)""",
+                        set(tasks_of(site, order.tags)))
+
+
+def watch_old_rows(site, tags):
+    """Notes when the row of an old order goes.  At "began" it was still there."""
+    present, began = set(tags), site.history.now()
+    while True:
+        now = site.history.now()
+        rows = site.db.try_rows("SELECT id FROM payonce.generation_task WHERE id = ANY (%s)",
+                                set(tags))
+        if rows is not None:
+            found = {row["id"] for row in rows}
+            for task in present - found:
+                site.history.add("gone", tag=tags[task], task=task, began=began)
+            present, began = found, now
+        time.sleep(0.2)
+
+
+def watch_policies(site):
+    """Copies decisions and account holds, and skips the backoff of requests that are refused."""
+    seen = set()
+    while site.is_wide:
+        for row in site.db.try_rows("""
+            SELECT 'decision' AS event, task_id AS task, NULL AS kind, superseded_at AS stamp
+            FROM payonce.past_attempt WHERE resend_scope IS NOT NULL
+            UNION ALL SELECT 'account_hold', NULL, kind, at FROM payonce.kind_event
+            WHERE action = 'held' AND reason = 'account'""") or []:
+            if (key := tuple(row.values())) not in seen:
+                seen.add(key)
+                site.history.add(**row)
+        with contextlib.suppress(postgres.Unavailable, postgres.Refused):
+            site.db.execute("""UPDATE payonce.generation_task SET run_at = now() WHERE id IN (
+                SELECT id FROM payonce.generation_task WHERE status = 'PENDING' AND NOT due
+                AND reason IN ('http_403', 'http_500') FOR NO KEY UPDATE SKIP LOCKED)""")
+        time.sleep(0.3)
 
 
 def watch_limits(site):
@@ -120,14 +167,15 @@ def read_rows(site, dead_id, with_ended):
     for row in rows:
         stored = row.pop("result")
         row["tag"], row["content"] = tag_in(json.dumps(row.pop("input"))), None
-        if row["status"] == "SUCCEEDED":
+        if row["status"] == "SUCCEEDED" and "purged" not in stored:
             try:
                 row["content"] = describe(clients.content_of(site, stored))
             except (LookupError, TypeError, clients.Answer):
                 row["content"] = f"unreadable: {str(stored)[:200]}"
         for name in "marked", "parked":
             row[name] = row[name] and round(row[name] - site.history.epoch, 3)
-        row["is_open"] = row["status"] in ("WAITING", "PENDING", "RUNNING", "SUBMITTED")
+        row["is_open"] = row["status"] in ("WAITING", "PENDING", "RUNNING", "SUBMITTED") and (
+            not row["is_over_budget"])
         # doc/PROMISE.md: a result that exists only on one host's disk is lost with that disk.
         row["is_stranded"] = row["is_open"] and (
             (row.pop("files_host") == dead_id and stored is not None)
@@ -156,21 +204,30 @@ def run(site, seed, names, seconds, sdk, density):
     history, chance = site.history, random.Random(seed)
     history.add("run", seed=seed, faults=sorted(names), seconds=seconds, lease=site.lease,
                 lanes=sorted({faults.FAULTS[name].lane for name in names}),
-                epoch=history.epoch, sdk=bool(sdk), density=density)
+                ways=[name for name, way in WAYS.items() if site.is_wide or not way.is_recent],
+                epoch=history.epoch, sdk=bool(sdk), density=density, **site.facts())
     site.create()
     traffic = Traffic(site, [clients.Client(site, None, "ann", sdk),
                              clients.Client(site, None, "bob")], random.Random(f"{seed} traffic"))
     make_past(site, traffic)
+    old_tags = tasks_of(site, [tag for order in traffic.old for tag in order.tags])
+    in_background(lambda: watch_old_rows(site, old_tags))
     for host in site.add_host("north"), site.add_host("south"):
         host.wait_until_ready()
     site.cluster.build_standby()
     balancer = Balancer(history, site.hosts)
     for client in traffic.clients:
         client.balancer = balancer
+    processes.wait(lambda: balancer.ready, "a gateway")
+    if site.is_wide:
+        processes.wait(lambda: not site.db.ask(f"""SELECT FROM payonce.generation_task WHERE
+            purged_at IS NULL AND finished_at < now() - interval '{CONTENT_DAYS} days'"""), "retention")
+        processes.wait(traffic.repeat_expired(), "the expired orders")
+    processes.wait(traffic.take_samples(), "the first samples")
 
     history.add("phase", name="faults")
     orders = in_background(traffic.run)
-    for watch in watch_limits, watch_requeues, watch_detached:
+    for watch in watch_limits, watch_requeues, watch_detached, watch_policies:
         in_background(lambda watch=watch: watch(site))
     lanes = [in_background(lane) for lane in faults.lanes(site, seed, names, seconds, density)]
     time.sleep(seconds)

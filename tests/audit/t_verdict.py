@@ -1,15 +1,21 @@
 #!/usr/bin/python3 -B
 """Forges a violation of each rule, and its allowed neighbor, in a small correct history."""
 
+import collections
 import itertools
 import pathlib
 import sys
 import unittest
+import unittest.mock
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
 import faults  # noqa: E402
+import forgery  # noqa: E402
+import totals  # noqa: E402
 import verdict  # noqa: E402
+
+WAYS = "sql", "plain", "stream", "polled", "api", "job", "batch", "run"
 
 
 class Forged:
@@ -17,9 +23,10 @@ class Forged:
 
     def __init__(self):
         self.events, self.calls = [], itertools.count(1)
-        self.add(0, "run", seed=1, faults=["reload"], lanes=["host"], seconds=2, lease=5)
+        self.add(0, "run", seed=1, faults=["reload"], lanes=["host"], seconds=2, lease=5,
+                 ways=WAYS, decided=["claude"], content_days=20)
         self.fault(1, 1, "reload", host="north")
-        for number, way in enumerate(verdict.WAYS, 101):
+        for number, way in enumerate(WAYS, 101):
             tag = f"tag{number}"
             self.order(1, tag, way, client=("ann", "bob")[number % 2])
             self.charge(1, tag, number)
@@ -38,12 +45,17 @@ class Forged:
         self.events = [event for event in self.events if not fields.items() <= event.items()]
         return self
 
-    def order(self, at=10, tag="tag1", way="sql", key="k", client="ann", is_old=False, tags=()):
+    def order(self, at=10, tag="tag1", way="sql", key="k", client="ann", is_old=False, tags=(),
+              kind="chat", age=10):
         return self.add(at, "order", tag=tag, tags=tags or [tag], way=way, key=key,
-                        client=client, kind="chat", is_old=is_old)
+                        client=client, kind=kind, is_old=is_old, age=age * is_old,
+                        is_batch=way == "batch")
 
-    def charge(self, at=11, tag="tag1", task=1):
-        return self.add(at, "charge", tag=tag, task=task, host="north", content=f"{tag} good")
+    def charge(self, at=11, tag="tag1", task=1, content="good"):
+        return self.add(at, "charge", tag=tag, task=task, host="north", content=f"{tag} {content}")
+
+    def gone(self, at=21):
+        return self.add(at, "gone", tag="tag1", task=1, began=at - 0.2)
 
     def call(self, began=10, ended=12, tag="tag1", state="result", content=None, detail=None):
         number = next(self.calls)
@@ -67,9 +79,10 @@ class Forged:
         return self.add(ended, "fault", name=name, lane=faults.FAULTS[name].lane, began=began,
                         host=host, **facts)
 
-    def failover(self, *kept):
+    def failover(self, *kept, cancels=()):
         kept = [*kept, *(f"tag{number}" for number in range(100, 109))]
-        return self.fault(9, 15, "failover", failed=13, promoted=14, kept=kept)
+        return self.fault(9, 15, "failover", failed=13, promoted=14, kept=kept,
+                          kept_cancels=cancels, kept_tasks=[*range(100, 109), *[1] * ("tag1" in kept)])
 
     def stop(self, status=0, stopped=18):
         return self.fault(10, 20, "stop", "north", asked=10, stopped=stopped, status=status)
@@ -79,8 +92,46 @@ def bought(**order):
     return Forged().order(**order).call().charge().row()
 
 
-def bought_twice(**order):
-    return Forged().order(**order).call(state="error").charge().call(30, 32).charge(31).row()
+def bought_twice(task=2, **order):
+    return Forged().order(**order).call(state="error").charge().call(30, 32).charge(31, task=task).row()
+
+
+def lost_call():
+    return bought_twice(way="plain", key=None).failover()
+
+
+def decided(kind="claude", is_dropped=True, is_recorded=True):
+    history = Forged().order(kind=kind).call(10, 32).charge(content="lost").charge(31).row()
+    if is_recorded:
+        history.add(30, "decision", task=1)
+    return history.add(11, "dropped", tag="tag1") if is_dropped else history
+
+
+def sampled(second="other", state="result"):
+    history = Forged().order(way="samples", key=None).call(state=state).charge().row()
+    if second != "good":
+        history.charge(14, task=2, content=second)
+    return history.call(13, 15, content=f"tag1 {second}")
+
+
+def output(*answers):
+    history = bought(way="batch").add(12, "output", tag="tag1", answers=["a", "b"])
+    return history.add(30, "output", tag="tag1", answers=answers)
+
+
+def capped(limit):
+    """One charge of 1, and an order that waits for the budget."""
+    history = bought(kind="capped").order(tag="tag2", kind="capped")
+    history.events[0] |= {"limit": limit, "price": 1}
+    history.order(tag="tag3", is_old=True, age=30).call(tag="tag3", state="purged")
+    return refused(history=history).call(tag="tag2", state="over_budget")
+
+
+def refused(count=8, detail="no", history=None):
+    history = (history or Forged()).order(tag="tag4").call(tag="tag4", state="failed")
+    for _ in range(count):
+        history.add(11, "rejection", tag="tag4", task=4, message="no")
+    return history.row(4, "tag4", "FAILED", reason="http_403", detail=detail)
 
 
 def parked(is_billed):
@@ -93,9 +144,9 @@ def abandoned(sent, key=None, way="plain"):
     return Forged().order(way=way, key=key).call(10, 11, state="left").charge(sent).row()
 
 
-def canceled():
-    return Forged().order().add(10, "canceling", tag="tag1").add(
-        10, "cancel", tag="tag1", verdict="canceled")
+def canceled(at=10):
+    return Forged().order().add(at, "canceling", tag="tag1").add(
+        at, "cancel", tag="tag1", verdict="canceled")
 
 
 def unsent(state, way="sql", detail=None):
@@ -192,15 +243,48 @@ CASES = [
     ("paid-twice", bought_twice().failover("tag1")),
     ("paid-twice", bought_twice().fault(20, 21, "purge")),
     ("paid-twice", bought_twice(is_old=True)),
-    ("", bought_twice(is_old=True).fault(20, 21, "purge")),
-    ("paid-twice", bought_twice(is_old=True).fault(20, 21, "purge").charge(31.5)),
-    ("paid-twice-after-purge", bought_twice(way="batch", is_old=True).fault(20, 21, "purge")),
+    ("paid-twice", bought_twice(is_old=True).fault(20, 21, "purge")),
+    ("", bought_twice(is_old=True).gone()),
+    ("paid-twice", bought_twice(is_old=True).gone(40)),
+    ("paid-twice", bought_twice(is_old=True, task=1).gone()),
+    ("paid-twice", bought_twice(is_old=True).gone().charge(31.5, task=3)),
+    ("paid-twice-after-purge", bought_twice(way="batch", is_old=True).gone()),
+    ("", decided()),
+    ("paid-twice", decided("chat")),
+    ("paid-twice", decided(is_dropped=False)),
+    ("paid-twice", decided(is_recorded=False)),
+    ("paid-twice", decided().charge(40)),
+    ("paid-twice", decided().call(12, 13, content="tag1 lost")),
+    ("", sampled()),
+    ("paid-twice", sampled().charge(14.5, task=3)),
+    ("paid-twice", sampled(state="error")),
+    ("repeated-sample", sampled("good")),
+    ("repeated-sample", sampled("good").fault(12, 13, "reload", "north")),
+    ("", sampled("good").fault(12, 13, "kill-gateway", "north")),
+    ("", output("a", "b", "c")),
+    ("erased-answer", output("a", "c")),
+    ("", capped(1.5)),
+    ("over-budget", capped(0.9)),
+    ("lost-order", capped(3)),
+    ("too-weak", capped(1.5).drop(state="purged").drop(tags=["tag3"], event="call")),
+    ("", Forged().order(is_old=True, age=30).charge().call(state="purged")),
+    ("lost-order", bought(is_old=True).call(20, 21, state="purged")),
+    ("lost-order", Forged().order(is_old=True).call().charge().fault(20, 21, "purge")),
+    ("", refused()),
+    ("spreading-refusal", refused(7)),
+    ("spreading-refusal", refused(detail="other words")),
+    ("spreading-refusal", refused().add(12, "account_hold", kind="chat")),
     ("paid-twice-after-loss", bought_twice().failover()),
     ("paid-twice-after-loss", bought_twice().failover().fault(13, 25, "kill-host", "north")),
     ("paid-twice-after-loss", bought_twice(way="plain", key=None).failover()),
     ("paid-twice-after-loss",
      bought_twice(way="plain", key=None).failover().fault(13, 25, "kill-host", "south")),
-    ("", bought_twice(way="plain", key=None).failover().fault(13, 25, "kill-host", "north")),
+    ("", lost_call().fault(13, 30, "kill-host", "north")),
+    ("", lost_call().fault(13, 20, "kill-host", "north").fault(21, 30, "pause-supervisor", "north")),
+    ("paid-twice-after-loss", lost_call().fault(13, 25, "kill-host", "north")),
+    ("paid-twice-after-loss", lost_call().fault(17, 30, "kill-host", "north")),
+    ("paid-twice-after-loss", lost_call().fault(15, 15.01, "reload", "north")),
+    ("paid-twice-after-loss", lost_call().fault(13, 30, "pause-gateway", "north")),
     ("unwanted-purchase", abandoned(16)),
     ("", abandoned(12)),
     ("", abandoned(16, key="k")),
@@ -210,6 +294,13 @@ CASES = [
     ("unwanted-purchase", Forged().charge()),
     ("", canceled().call(state="canceled")),
     ("unwanted-purchase", canceled().call().charge().row()),
+    ("", canceled().call(10, 31).charge(30).row().failover("tag1")),
+    ("unwanted-purchase", canceled().call(10, 31).charge(30).row().failover("tag1", cancels=["tag1"])),
+    ("unwanted-purchase", canceled().call().charge().row().failover("tag1")),
+    ("unwanted-purchase",
+     canceled().call(10, 20, state="canceled").call(29, 31).charge(30).row().failover("tag1")),
+    ("", canceled(16).call().charge().row().failover("tag1")),
+    ("unwanted-purchase", canceled(16).call(10, 31).charge(30).row().failover("tag1")),
     ("lost-order", Forged().order().call().charge()),
     ("lost-order", Forged().order().call().charge().failover()),
     ("", Forged().order().call().charge().failover().row(tag=None, content="tag1 good")),
@@ -316,29 +407,49 @@ CASES = [
     ("too-weak", Forged().drop(event="fault")),
     ("too-weak", Forged().drop(event="answer", tag="tag107").drop(tags=["tag107"], event="call")),
     ("too-weak", Forged().drop(state="left").drop(tags=["tag100"], event="call")),
-    ("too-weak", Forged().add(-1, "run", seed=1, faults=[], lanes=[], seconds=4, lease=5)),
+    ("too-weak", Forged().add(-1, "run", seed=1, faults=[], lanes=[], seconds=4, lease=5,
+                              ways=WAYS)),
     ("too-weak", Forged().failover().add(-1, "run", seed=1, faults=["failover"], lanes=[],
-                                         seconds=2, lease=5)),
+                                         seconds=2, lease=5, ways=WAYS)),
 ]
+
+
+def ordered(history):
+    return sorted(history.events, key=lambda event: event["at"])
 
 
 class Verdict(unittest.TestCase):
     def test_cases(self):
         for index, (expected, history) in enumerate(CASES):
             with self.subTest(index=index, expected=expected):
-                findings = verdict.judge(sorted(history.events, key=lambda event: event["at"]))
+                findings = verdict.judge(ordered(history))
                 self.assertEqual({name for name, _ in findings}, set(expected.split()), findings)
 
     def test_each_check_has_a_case(self):
         tested = {name for expected, _ in CASES for name in expected.split()}
         self.assertEqual(tested, set(verdict.CHECKS))
 
+    def test_forged_charges(self):
+        """Also in each history that an allowance excuses."""
+        counts = collections.defaultdict(collections.Counter)
+        for history in (history for expected, history in CASES if not expected):
+            for name, (caught, made) in forgery.rates(ordered(history)).items():
+                counts[name].update(caught=caught, made=made)
+        self.assertEqual(len(counts), 8, counts)
+        for name, count in counts.items():
+            self.assertGreaterEqual(count["caught"], forgery.SHARE * count["made"], name)
+
+    def test_a_blind_verdict_is_reported(self):
+        with unittest.mock.patch.dict(verdict.CHECKS, {"paid-twice-after-loss": lambda _: []}):
+            self.assertEqual(forgery.findings(ordered(bought().failover())), [
+                ("blind-verdict", "it caught 0 of 1 forged charges: with a key, in lost commits")])
+
     def test_totals(self):
-        histories = bought().fault(20, 120, "purge"), bought_twice().fault(20, 180, "reload")
-        self.assertEqual(
-            verdict.totals([True, False], (verdict.figures(h.events) for h in histories)),
-            "totals: 2 seeds, 1 failed, 5 minutes, 20 orders, 37 calls, 19 charges, "
-            "4 faults: 3 reload, 1 purge")
+        histories = lost_call(), parked(True), parked(False), bought_twice(is_old=True).gone()
+        text = totals.totals([True, False], (totals.figures(ordered(h)) for h in histories))
+        for line in ("2 seeds, 1 failed", "39 orders; 35 charges", "1 orders that had been billed",
+                     "2 parked; 1 of those paid for", "0 without a cause; 1 after lost commits"):
+            self.assertIn(line, text)
 
     def test_the_seed_picks_the_faults(self):
         def schedule(seed):

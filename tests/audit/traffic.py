@@ -6,23 +6,15 @@ import threading
 import time
 
 from harness.clients import Order
-from harness.installation import KINDS
 from harness.vendor import padding
+from policies import CONTENT_DAYS
+from ways import WAYS
 
 ORDERS_PER_SECOND = 9
-# Each way in, with its share of the orders and the kinds that it can order.
-MIX = {
-    "sql": (20, list(KINDS)),
-    "plain": (24, ["chat", "claude", "image"]),
-    "stream": (20, ["chat", "claude"]),
-    "polled": (14, ["picture"]),
-    "api": (14, list(KINDS)),
-    "run": (8, list(KINDS)),
-    "job": (4, ["image", "picture"]),
-    "batch": (4, ["image", "picture"]),
-}
+SAMPLES = 3
 GATEWAY = "plain", "stream", "polled"
-PURCHASES = {"run": 3, "job": 2, "batch": 5}
+# Three in a row would look like trouble at the vendor, so a kind has two.
+REFUSED = [("sql", "claude"), ("text", "claude"), ("api", "chat"), ("text", "chat")]
 
 
 class Traffic:
@@ -31,20 +23,18 @@ class Traffic:
     def __init__(self, site, clients, chance):
         self.site, self.clients, self.chance = site, clients, chance
         self.tags = (f"tag{n}" for n in itertools.count(1))
-        # An earlier release has no named runs.
-        has_runs = site.db.try_rows("SELECT 1 AS n FROM pg_proc WHERE proname = 'run_take'")
-        self.mix = {way: row for way, row in MIX.items() if way != "run" or has_runs}
+        self.mix = {name: way for name, way in WAYS.items() if site.is_wide or not way.is_recent}
         self.counts = collections.Counter()
-        self.threads, self.old = [], []
+        self.threads, self.old, self.ages, self.expired = [], [], [], []
         self.has_begun, self.is_closed, self.is_final = (threading.Event() for _ in range(3))
 
     def draw(self, way):
         chance, client = self.chance, self.chance.choice(self.clients)
         # Both clients use the same keys, which must not meet.
         self.counts[client] += 1
-        has_key = way not in GATEWAY or chance.random() < 0.5
-        tags = list(itertools.islice(self.tags, PURCHASES.get(way, 1)))
-        return client, Order(way, chance.choice(MIX[way][1]), tags,
+        has_key = chance.random() < WAYS[way].key_share
+        tags = list(itertools.islice(self.tags, WAYS[way].purchases))
+        return client, Order(way, chance.choice(WAYS[way].kinds), tags,
                              f"order-{self.counts[client]}" if has_key else None)
 
     def vary(self, order):
@@ -63,27 +53,33 @@ class Traffic:
             order.cancels = chance.random() < 0.15
             if chance.random() < 0.3:
                 # Half of the old orders get no successor, so a purge can remove them.
-                earlier = chance.choice(self.old[::2])
+                earlier = chance.choice([old for old, age in zip(self.old, self.ages, strict=True)
+                                         if age == 10][::2])
                 order.after = earlier.tasks[chance.choice(earlier.tags)]
 
-    def announce(self, client, order, is_old=False):
+    def announce(self, client, order, age=0):
         for tag in order.tags:
+            kind = tag == order.tags[-1] and WAYS[order.way].last_kind or order.kind
             self.site.history.add("order", tag=tag, tags=order.tags, way=order.way, key=order.key,
-                                  kind=order.kind, client=client.name, is_old=is_old)
+                                  kind=kind, client=client.name, is_old=age > 0, age=age,
+                                  is_batch=WAYS[order.way].is_batch)
 
     def spawn(self, order, target, *arguments):
         thread = threading.Thread(target=target, args=arguments, daemon=True)
         thread.start()
         self.threads.append((thread, order))
+        return thread
 
     def place_old_orders(self):
         """The orders that will look weeks old.  Returns whether all have a result."""
         placed = []
-        for way in [*self.mix, "batch", "batch", "batch"]:
+        for way, age in [(name, age) for name, row in self.mix.items() for age in row.ages]:
             client, order = self.draw(way)
             order.key = f"old-{len(self.old)}"
             self.old.append(order)
-            self.announce(client, order, is_old=True)
+            self.ages.append(age)
+            self.expired += [(client, order)] * (age > CONTENT_DAYS)
+            self.announce(client, order, age)
             self.spawn(order, self.follow_old, client, order, placed, self.chance.uniform(0, 30))
         return lambda: len(placed) == len(self.old)
 
@@ -93,21 +89,47 @@ class Traffic:
         self.has_begun.wait()
         self.follow(client, order, None, delay, None)
 
+    def repeat_expired(self):
+        """Before a purge removes their rows.  Returns whether all have an answer."""
+        threads = [self.spawn(order, client.place, order) for client, order in self.expired]
+        return lambda: not any(thread.is_alive() for thread in threads)
+
+    def place_special(self, way, kind, is_refused=False):
+        client, order = self.draw(way)
+        order.kind, order.words = kind, "takes=0.4"
+        order.refused = order.tags[-1] if is_refused else None
+        self.announce(client, order)
+        self.spawn(order, self.follow_new, client, order, None, self.chance.expovariate(1 / 8))
+        return order.tags[0]
+
+    def take_samples(self):
+        """Before the faults, so that nothing excuses a repeated sample.  Returns whether they ended."""
+        tags = [self.place_special("samples", kind)
+                for kind in WAYS["samples"].kinds * 2 * self.site.is_wide]
+        return lambda: all(len(states := [
+            answer["state"] for answer in self.site.history.of("answer") if answer["tag"] == tag
+        ]) == SAMPLES or set(states) - {"result"} for tag in tags)
+
     def run(self):
         self.has_begun.set()
         chance = self.chance
+        for way, kind in REFUSED * self.site.is_wide:
+            self.place_special(way, kind, is_refused=True)
         while not self.is_closed.wait(chance.expovariate(ORDERS_PER_SECOND)):
-            way = chance.choices(list(self.mix), [share for share, _ in self.mix.values()])[0]
+            way = chance.choices(list(self.mix), [way.share for way in self.mix.values()])[0]
             client, order = self.draw(way)
             self.vary(order)
-            leaves = way in (*GATEWAY, "batch", "run") and chance.random() < (
-                0.75 if way == "run" else 0.25)
+            leaves = chance.random() < WAYS[way].leave_share
             patience = round(chance.uniform(0.1, 1), 2) if leaves else None
             self.announce(client, order)
             self.spawn(order, self.follow_new, client, order, patience, chance.expovariate(1 / 8))
 
     def follow_new(self, client, order, patience, delay):
-        self.follow(client, order, client.place(order, patience), delay, patience)
+        for _ in range(SAMPLES if order.way == "samples" else 1):
+            answers = client.place(order, patience)
+            if answers[order.tags[0]].state != "result":
+                break
+        self.follow(client, order, answers, delay, patience)
 
     def follow(self, client, order, answers, delay, patience):
         """Repeats the order after the delay, and again when the faults are over."""

@@ -8,13 +8,16 @@ import collections
 import math
 import re
 
-WAYS = "sql", "plain", "stream", "polled", "api", "job", "batch", "run"
-GATEWAY = "plain", "stream", "polled", "run"
+GATEWAY = "plain", "stream", "polled", "run", "samples"
 # Seconds for news to pass between two processes on a loaded machine.
 GRACE = 2
 # No response takes nearly as long.
 STOP_SECONDS = 45
 MAX_REQUEUES = 3
+REFUSALS = 8
+# The faults during which a host cannot replay its receipts.
+ABSENCES = ("kill-host", "destroy-host", "pause-host", "kill-supervisor", "pause-supervisor", "stop",
+            "drain", "database")
 CHECKS = {}
 
 
@@ -39,6 +42,8 @@ class Books:
         # A row that a receipt restored has no input, so its number identifies it.
         self.owners = {e["number"]: e["tag"] for e in self.events["number"] if e["of"] == "task"}
         self.owners |= {e["task"]: e["tag"] for e in self.events["charge"]}
+        for event in self.events["decision"]:
+            self.tagged["decision", self.owners.get(event["task"])].append(event)
         self.rows = collections.defaultdict(list)
         for row in self.events["row"]:
             self.rows[self.tag_of(row)].append(row)
@@ -71,7 +76,24 @@ class Books:
         placed = [call["at"] for call in self.of("call", tag)[order["is_old"]:]]
         return [f for f in self.faults("failover", between=between)
                 if placed and placed[0] < f["promoted"]
-                and (tag not in f["kept"] or self.is_ordered_anew(tag, f))]
+                and (tag not in f["kept"] or self.is_ordered_anew(tag, f)
+                     or order["way"] == "samples" and any(
+                         charge["at"] < f["promoted"] and charge["task"] not in f["kept_tasks"]
+                         for charge in self.of("charge", tag)))]
+
+    def is_forgotten(self, charge):
+        """Whether a failover lost the row of this charge."""
+        return any(charge["at"] < f["failed"] and charge["task"] not in f["kept_tasks"]
+                   for f in self.faults("failover", between=(charge["at"], math.inf))[:1])
+
+    def back_at(self, host, failover):
+        """When the faults that kept a host away since a promotion had ended."""
+        back = failover["promoted"]
+        for fault in sorted(self.faults(*ABSENCES, host=host, between=(back, math.inf)),
+                            key=lambda fault: fault.get("failed", fault["began"])):
+            if fault.get("failed", fault["began"]) <= back + GRACE:
+                back = max(back, fault.get("promoted", fault["at"]))
+        return back
 
     def is_ordered_anew(self, tag, failover):
         """Whether a call without a key became another task after replication had stopped.
@@ -93,23 +115,57 @@ class Books:
         return False
 
     def may_be_purged(self, tag, at):
-        return self.orders[tag]["is_old"] and self.faults("purge", between=(0, at))
+        return any(gone["began"] <= at for gone in self.of("gone", tag))
+
+    def is_expired(self, tag):
+        """Whether retention erases its content."""
+        return self.orders[tag]["age"] > self.run.get("content_days", math.inf)
+
+    def was_lost(self, charge, until):
+        """Whether the vendor dropped its response, or its worker was killed, and nobody has it."""
+        tag = charge["tag"]
+        return all(seen["content"] != charge["content"]
+                   for seen in self.of("answer", tag) + self.rows[tag]) and (
+            any(charge["at"] <= drop["at"] <= until for drop in self.of("dropped", tag))
+            or any(charge["task"] in fault.get("senders", []) for fault in self.faults(
+                "worker", "host", between=(charge["at"] - GRACE, until))))
+
+    def is_decided(self, first, second, count):
+        """Whether unknown { } bought the order again, for this time of so many."""
+        if self.orders[first["tag"]]["kind"] not in self.run.get("decided", []):
+            return False
+        # A failover may lose a decision before the audit has copied it.
+        return self.was_lost(first, second["at"]) and (
+            len(self.of("decision", first["tag"])) >= count
+            or self.faults("failover", between=(second["at"] - GRACE, second["at"] + GRACE)))
+
+    def samples_wanted(self, tag, at):
+        """A call asks for another sample only if the one before it got a result."""
+        results = [answer for answer in self.of("answer", tag) if answer["state"] == "result"]
+        return 1 + sum(any(result["call"] < call["call"] and call["at"] <= at
+                           for call in self.of("call", tag)) for result in results)
 
     def is_stranded(self, tag):
         return any(row["is_stranded"] for other in self.orders[tag]["tags"]
                    for row in self.rows[other])
 
     def second_charges(self, after):
-        """The repeated charges that follow a "purge", a "loss" of commits, or "nothing"."""
-        for tag in self.orders:
-            charges = self.of("charge", tag)
+        """The repeated charges with this cause: "purge", "loss", "decision" or "nothing"."""
+        for tag, order in self.orders.items():
+            charges, causes = self.of("charge", tag), collections.Counter()
             for first, second in zip(charges, charges[1:], strict=False):
-                period = first["at"], second["at"]
-                cause = "loss" if self.forgetting(tag, (0, second["at"])) else "nothing"
+                if self.is_decided(first, second, causes["decision"] + 1):
+                    cause = "decision"
+                elif order["way"] == "samples" and (
+                        causes["sample"] + 1 < self.samples_wanted(tag, second["at"])):
+                    cause = "sample"
                 # A failover can undo a purge, and the next purge removes the key again.
-                if self.orders[tag]["is_old"] and self.faults("purge", between=period) and (
-                        first is charges[0] or self.faults("failover", between=period)):
+                elif first["task"] != second["task"] and any(
+                        first["at"] <= gone["began"] < second["at"] for gone in self.of("gone", tag)):
                     cause = "purge"
+                else:
+                    cause = "loss" if self.forgetting(tag, (0, second["at"])) else "nothing"
+                causes[cause] += 1
                 if cause == after:
                     yield tag, first, second, (
                         f"{self.name(tag)} was billed at {first['at']} by {first['host']}, "
@@ -148,11 +204,10 @@ def paid_twice(books):
 
 @check
 def paid_twice_after_loss(books):
-    """So is one in the lost commits.  Without a key, its host must be back within a lease."""
+    """So is one in the lost commits, unless it has no key and its host stayed away for a lease."""
     for tag, first, second, text in books.second_charges("loss"):
         is_late = any(
-            books.faults("host", "database", host=first["host"],
-                         between=(f["promoted"] + 0.001, f["promoted"] + books.lease))
+            f["promoted"] + books.lease <= second["at"] <= books.back_at(first["host"], f) + GRACE
             for f in books.forgetting(tag, (first["at"] - GRACE, second["at"])))
         if books.orders[tag]["key"] or not is_late:
             yield text
@@ -162,7 +217,7 @@ def paid_twice_after_loss(books):
 def paid_twice_after_purge(books):
     """A purged key is bought anew, but a batch's rerun buys nothing."""
     for tag, *_, text in books.second_charges("purge"):
-        if books.orders[tag]["way"] == "batch":
+        if books.orders[tag]["is_batch"]:
             yield text
 
 
@@ -171,8 +226,8 @@ def unwanted_purchase(books):
     """Nothing is first sent after it was canceled, or after its keyless caller left."""
     for cancel in books.events["cancel"]:
         tag = cancel["tag"]
-        if cancel["verdict"] == "canceled" and books.of("charge", tag) and not books.faults(
-                "failover", between=(cancel["at"] - GRACE, math.inf)):
+        if cancel["verdict"] == "canceled" and not all(
+                is_cancel_void(books, cancel, charge) for charge in books.of("charge", tag)):
             yield f"{books.name(tag)} was canceled at {cancel['at']}, and billed"
     for charge in books.events["charge"]:
         tag, sent = charge["tag"], charge["at"]
@@ -181,6 +236,19 @@ def unwanted_purchase(books):
         elif not books.orders[tag]["key"] and sent > last_wanted(books, charge):
             yield (f"{books.name(tag)} was billed at {sent}, but its caller was gone since "
                    f"{max(a['at'] for a in books.of('answer', tag) if a['at'] < sent)}")
+
+
+def is_cancel_void(books, cancel, charge):
+    """Whether a failover lost this cancel before the charge, or the charge before this cancel."""
+    tag = cancel["tag"]
+    asked = max(event["at"] for event in books.of("canceling", tag) if event["at"] <= cancel["at"])
+    if charge["at"] > cancel["at"]:
+        return any(asked < f["promoted"] and tag not in f["kept_cancels"] and charge["at"] > f["failed"]
+                   and not any(f["promoted"] + GRACE < answer["at"] < charge["at"]
+                               for answer in books.of("answer", tag) if answer["state"] == "canceled")
+                   for f in books.faults("failover"))
+    return any(f["began"] - GRACE < charge["at"] < f["promoted"] + GRACE and cancel["at"] > f["failed"]
+               for f in books.faults("failover"))
 
 
 def last_wanted(books, charge):
@@ -222,7 +290,8 @@ def lost_order(books):
         is_kept = len(books.of("charge", tag)) > 1 or any(
             row["content"] == charge["content"] or row["status"] == "OUTCOME_UNKNOWN"
             or row["is_open"] for row in books.rows[tag])
-        if not is_kept and tag in books.orders and not books.may_be_purged(tag, math.inf):
+        if not is_kept and tag in books.orders and not (
+                books.may_be_purged(tag, math.inf) or books.is_expired(tag)):
             yield f"{books.name(tag)} was billed at {charge['at']}, and no row has the result"
     for tag, order in books.orders.items():
         for answer in books.of("answer", tag):
@@ -272,6 +341,14 @@ def is_truthful(books, order, answer, is_last):
         return (books.may_be_purged(tag, answer["at"]) or is_unsent and books.forgetting(tag, past)
                 or (is_id_lost or not is_last)
                 and books.faults("failover", between=(order["at"], answer["at"])))
+    if state == "purged":
+        return books.is_expired(tag)
+    if state == "over_budget":
+        # A reservation is a tenth above the price, and a parked task keeps it.
+        spent = {event["task"] for event in books.events["charge"]
+                 if books.orders[event["tag"]]["kind"] == "capped"}
+        spent |= {row["id"] for row in books.events["row"] if row["kind"] == "capped" and row["marked"]}
+        return 1.1 * (len(spent) + 1) * books.run["price"] > books.run["limit"]
     if state == "error":
         return not is_last or books.of("call", tag)[-1]["patience"] or books.is_stranded(tag)
     return state != "unexpected"
@@ -340,6 +417,51 @@ def may_be_dropped(books, order, at):
     return (is_held or is_lost) and all(
         charge["at"] > undone or charge["at"] > again and charge["task"] not in tasks
         for charge in books.of("charge", tag))
+
+
+@check
+def erased_answer(books):
+    """An answer that was in a batch's directory stays there, if only in replaced/."""
+    for tag in books.orders:
+        outputs = books.of("output", tag)
+        for before, after in zip(outputs, outputs[1:], strict=False):
+            for answer in sorted(set(before["answers"]) - set(after["answers"])):
+                yield f"the run that ended at {after['at']} erased '{answer}'"
+
+
+@check
+def repeated_sample(books):
+    """The same prompt gets a new answer, unless a fault lost the record of the last delivery."""
+    for tag, order in books.orders.items():
+        seen = {}
+        for answer in books.of("answer", tag) * (order["way"] == "samples"):
+            if (earlier := seen.get(answer["content"])) and not books.faults(
+                    "kill-gateway", "pause-gateway", "kill-host", "pause-host", "destroy-host",
+                    "kill-supervisor", "database", between=(earlier - GRACE, answer["at"])):
+                yield f"{books.name(tag)} got the same sample at {earlier} and {answer['at']}"
+            if answer["content"]:
+                seen[answer["content"]] = answer["at"]
+
+
+@check
+def over_budget(books):
+    """The vendor's bill stays within the limit."""
+    count = sum(books.orders.get(charge["tag"], {}).get("kind") == "capped"
+                for charge in books.events["charge"])
+    if count and count * books.run["price"] > books.run["limit"] + 1e-9:
+        yield f"{count} charges of {books.run['price']} exceed the limit of {books.run['limit']}"
+
+
+@check
+def spreading_refusal(books):
+    """A request that is always refused holds no kind, and fails only by its own refusals."""
+    for hold in books.events["account_hold"]:
+        yield f"kind {hold['kind']} was held at {hold['at']}, although the account works"
+    for row in books.events["row"]:
+        refusals = [event for event in books.of("rejection", books.tag_of(row)) if "message" in event]
+        if row["status"] == "FAILED" and row["reason"] in ("http_403", "http_500") and (
+                len(refusals) < REFUSALS or refusals[0]["message"] not in (row["detail"] or "")):
+            yield f"task {row['id']} failed after {len(refusals)} refusals with: {row['detail']}"
 
 
 @check
@@ -448,10 +570,16 @@ def too_weak(books):
     if sum(count > 1 for count in tags.values()) < books.run["seconds"]:
         yield "too few orders were repeated"
     seen = {order[field] for order in served for field in ("way", "client")}
-    for missing in sorted({*WAYS, "ann", "bob"} - seen):
+    for missing in sorted({*books.run["ways"], "ann", "bob"} - seen):
         yield f"no order of {missing} has a result"
     if not any(answer["state"] == "left" for answer in books.events["answer"]):
         yield "no caller left"
+    if "limit" in books.run:
+        states = {answer["state"] for answer in books.events["answer"]}
+        for state in sorted({"over_budget", "purged"} - states):
+            yield f"no order was {state}"
+        if not any(row["reason"] in ("http_403", "http_500") for row in books.events["row"]):
+            yield "no request was refused until it failed"
     for lane in sorted(set(books.run["lanes"]) - {f["lane"] for f in books.events["fault"]
                                                   if f["name"] != "destroy-host"}):
         yield f"no {lane} fault fired"
@@ -470,28 +598,7 @@ def summary(events):
     books = Books(events)
     rows = collections.Counter(row["status"] for row in books.events["row"])
     fired = collections.Counter(fault["name"] for fault in books.events["fault"])
-    forgotten = [tag for tag in books.orders if books.forgetting(tag)]
     return (f"seed {books.run['seed']}: {events[-1]['at']:.0f} s, {len(books.orders)} orders, "
-            f"{len(books.events['call'])} calls, {len(books.events['charge'])} charges, "
-            f"{len(forgotten)} orders in lost commits\n  rows: {dict(rows)}\n"
+            f"{len(books.events['call'])} calls, {len(books.events['charge'])} charges"
+            f"\n  rows: {dict(rows)}\n"
             f"  faults: {', '.join(f'{count} {name}' for name, count in fired.items())}")
-
-
-def figures(events):
-    """The names of the faults, and the other counts of totals()."""
-    counts = collections.Counter(event["event"] for event in events)
-    return ([event["name"] for event in events if event["event"] == "fault"],
-            {"minutes": events[-1]["at"] / 60, "orders": counts["order"], "calls": counts["call"],
-             "charges": counts["charge"]})
-
-
-def totals(successes, each_figures):
-    """One line for several seeds."""
-    fired, sums = collections.Counter(), collections.Counter()
-    for names, counts in each_figures:
-        fired.update(names)
-        sums.update(counts)
-    return (f"totals: {len(successes)} seeds, {successes.count(False)} failed, "
-            + "".join(f"{count:.0f} {name}, " for name, count in sums.items())
-            + f"{fired.total()} faults: "
-            + ", ".join(f"{count} {name}" for name, count in fired.most_common()))

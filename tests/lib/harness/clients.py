@@ -6,6 +6,7 @@ An answer's state is one of:
     unknown     the outcome is unknown: 424 or OUTCOME_UNKNOWN
     failed, canceled
     missing     payonce does not know the task, job or batch
+    purged      its content was erased
     error       worth another try: no connection, a 502 or 503, a held kind, a broken stream
     left        the caller gave up
     unexpected  anything else
@@ -51,9 +52,11 @@ class Order:
     cancels: bool = False  # SQL: it is canceled right away
     tasks: dict = dataclasses.field(default_factory=dict)  # the latest number for each tag
     prediction: str | None = None
+    refused: str | None = None  # the tag that the audit's vendor always refuses
 
     def input(self, tag=None, kind=None):
         prompt = f"{tag or self.tags[0]} {self.words}".strip()
+        prompt += " refused" * ((tag or self.tags[0]) == self.refused)
         messages = {"messages": [{"role": "user", "content": prompt}]}
         return {"chat": messages, "claude": messages | {"max_tokens": 100}}.get(
             kind or self.kind, {"prompt": prompt})
@@ -110,7 +113,8 @@ class Call:
             has_left = self.patience and isinstance(error, TimeoutError)
             return Answer("left" if has_left else "error", detail=repr(error))
         except (postgres.Refused, LookupError, TypeError, ValueError) as error:
-            return Answer("unexpected", detail=repr(error))
+            return Answer("purged" if str(error).startswith("PO410") else "unexpected",
+                          detail=repr(error))
 
     def accepted(self, tag, task):
         if self.order.tasks.get(tag) != int(task):
@@ -165,6 +169,7 @@ def refusal(status, body):
         (r"424 .*outcome_unknown", "unknown"),
         (r"424 .*(kind_held|files_elsewhere)|50[23] ", "error"),
         (r"404 .*no_such_(request|object)", "missing"),
+        (r"410 .*purged", "purged"),
         (r"(400 |424 .*http_400).*\binvalid\b", "failed"),
     ]:
         if re.match(pattern, f"{status} {body}", re.DOTALL):
@@ -213,16 +218,23 @@ def by_sql(call, order):
         call.site.history.add("canceling", tag=tag)
         call.site.history.add("cancel", tag=tag, verdict=db.execute(
             "SELECT payonce.cancel(%s)", task))
-    while True:
-        rows = db.try_rows("SELECT status, reason, result FROM payonce.generation_task "
-                           "WHERE id = %s", task)
-        if rows == []:
-            return Answer("missing")
-        if rows and rows[0]["status"] == "SUCCEEDED":
-            return result(content_of(call.site, rows[0]["result"]))
-        if rows and rows[0]["status"] in STATES:
-            return Answer(STATES[rows[0]["status"]], detail=rows[0]["reason"])
+    while not (answer := task_answer(call, task)):
         time.sleep(POLL_SECONDS)
+    return answer
+
+
+def task_answer(call, task):
+    """What SQL shows of a task; None while it is open."""
+    rows = call.client.db.try_rows(
+        "SELECT status, reason, result FROM payonce.generation_task WHERE id = %s", task)
+    if rows == []:
+        return Answer("missing")
+    if rows and rows[0]["status"] == "SUCCEEDED":
+        stored = rows[0]["result"]
+        return Answer("purged") if "purged" in stored else result(content_of(call.site, stored))
+    if rows and rows[0]["status"] in STATES:
+        return Answer(STATES[rows[0]["status"]], detail=rows[0]["reason"])
+    return None
 
 
 def by_gateway(call, order):
@@ -258,6 +270,8 @@ def await_task(call, number):
         task = json.loads(call.http(f"/payonce/v1/tasks/{number}?wait=60"))
         if task["status"] in STATES:
             return Answer(STATES[task["status"]], detail=task["reason"])
+        if task["status"] == "SUCCEEDED" and not task["files"] and not task["output"]:
+            return Answer("purged")
         if task["status"] == "SUCCEEDED":
             files = [file["url"] for file in task["files"] if file["type"] == "image/png"]
             return result(call.download(files[0]) if files else text_of(task["output"]))
@@ -287,15 +301,19 @@ def by_job(call, order):
     return {draw: await_task(call, steps["copy"]), tell: await_task(call, steps["tell"])}
 
 
-def by_batch(call, order):
-    top = call.site.workstation.dir / f"{call.client.name}-{order.key}"
+def batch_directory(call, order):
+    return call.site.workstation.dir / f"{call.client.name}-{order.key}"
+
+
+def by_batch(call, order, options=(), read_row=None):
+    top = batch_directory(call, order)
     sheet = top.with_suffix(".csv")
     sheet.write_text("name,prompt\n" + "".join(
-        f"{tag},{order.input(tag)['prompt']}\n" for tag in order.tags))
+        f"{tag},{order.input(tag, 'image')['prompt']}\n" for tag in order.tags))
     report = top / "results.csv"
     report.unlink(missing_ok=True)
     process = processes.start(
-        *call.site.workstation.command("batch", order.kind, sheet, "--out", top, "--yes"),
+        *call.site.workstation.command("batch", order.kind, sheet, "--out", top, "--yes", *options),
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if call.patience:
         threading.Timer(call.patience, process.kill).start()
@@ -309,7 +327,7 @@ def by_batch(call, order):
         return Answer(state if process.returncode == 1 else "unexpected", detail=output[-300:])
     rows = {row["name"]: row for row in csv.DictReader(
         report.read_text(encoding="utf-8-sig").splitlines())}
-    return {tag: batch_row(call, tag, rows.get(tag), top, process.returncode)
+    return {tag: (read_row or batch_row)(call, tag, rows.get(tag), top, process.returncode)
             for tag in order.tags}
 
 

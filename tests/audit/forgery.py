@@ -1,0 +1,54 @@
+"""Tests the verdict on a real history: it forges one more charge for each order."""
+
+import collections
+import re
+from typing import Any
+
+import verdict
+
+CHECKS = "paid-twice", "paid-twice-after-loss", "paid-twice-after-purge", "unwanted-purchase"
+SHARE = 0.95
+Event = dict[str, Any]
+
+
+def class_of(books: verdict.Books, tag: str) -> str:
+    """The allowance that is most likely to excuse the order."""
+    order = books.orders[tag]
+    if not books.of("charge", tag):
+        return "canceled"
+    if order["is_old"]:
+        return "old"
+    if order["way"] == "samples":
+        return "samples"
+    if order["kind"] in books.run.get("decided", []) and books.of("decision", tag):
+        return "bought again by unknown { }"
+    return ("with a key" if order["key"] else "without a key") + (
+        ", in lost commits" if books.forgetting(tag) else "")
+
+
+def offenders(books: verdict.Books) -> collections.Counter[str]:
+    return collections.Counter(
+        tag for name in CHECKS for text in verdict.CHECKS[name](books)
+        for tag in re.findall(r"^tag\d+", text))
+
+
+def rates(events: list[Event]) -> dict[str, list[int]]:
+    """For each class, how many forged charges were caught, and how many were made."""
+    books, end = verdict.Books(events), events[-1]["at"]
+    tags = [tag for tag in books.orders if books.of("charge", tag) or any(
+        cancel["verdict"] == "canceled" for cancel in books.of("cancel", tag))]
+    forged = [{"event": "charge", "at": end, "tag": tag, "task": -number, "content": "forged",
+               "host": ([{"host": "north"}] + books.of("charge", tag))[-1]["host"]}
+              for number, tag in enumerate(tags, 1)]
+    caught = offenders(verdict.Books(events + forged)) - offenders(books)
+    counts: dict[str, list[int]] = collections.defaultdict(lambda: [0, 0])
+    for tag in tags:
+        count = counts[class_of(books, tag)]
+        count[0] += tag in caught
+        count[1] += 1
+    return dict(counts)
+
+
+def findings(events: list[Event]) -> list[tuple[str, str]]:
+    return [("blind-verdict", f"it caught {caught} of {made} forged charges: {name}")
+            for name, (caught, made) in rates(events).items() if caught < SHARE * made]

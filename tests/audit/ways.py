@@ -1,0 +1,131 @@
+"""The ways in.  A new one needs a row in WAYS, and a function unless the harness has it."""
+
+import contextlib
+import csv
+import http.client
+import json
+import pathlib
+import re
+import time
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from harness import clients
+from harness.clients import Answer, Call, Order
+from harness.history import describe
+from harness.installation import KINDS
+from policies import CAPPED_TOKENS
+
+ANSWER = re.compile(rb"tag\d+ is charge \d+\.")
+TEXT_KINDS = ["chat", "claude"]
+
+
+def note_output(call: Call, order: Order, top: pathlib.Path) -> None:
+    """Records the answers that a user finds in a batch's directory."""
+    files = [top / "answers.csv", *top.glob("*.png"), *top.glob("replaced/**/*")]
+    found = {answer.decode() for file in files if file.is_file()
+             for answer in ANSWER.findall(file.read_bytes())}
+    call.site.history.add("output", tag=order.tags[0], answers=sorted(found))
+
+
+def by_batch(call: Call, order: Order) -> Any:
+    try:
+        return clients.by_batch(call, order)
+    finally:
+        note_output(call, order, clients.batch_directory(call, order))
+
+
+def text_row(call: Call, tag: str, row: dict[str, str] | None, top: pathlib.Path,
+             status: int) -> Answer:
+    with contextlib.suppress(FileNotFoundError):
+        for line in csv.DictReader((top / "answers.csv").read_text("utf-8-sig").splitlines()):
+            if line["name"] == tag and line["answer"]:
+                if row:
+                    call.accepted(tag, row["task"])
+                return clients.result(line["answer"])
+    return clients.batch_row(call, tag, row, top, status)
+
+
+def by_text_batch(call: Call, order: Order) -> Any:
+    try:
+        return clients.by_batch(call, order, ["--prompt", "{{prompt}}"], text_row)
+    finally:
+        note_output(call, order, clients.batch_directory(call, order))
+
+
+def by_sampling(call: Call, order: Order) -> Answer:
+    """One sample of a prompt, whose caller stops reading at the stop reason."""
+    path, text = clients.PATHS[order.kind], ""
+    body = order.input() | {"model": KINDS[order.kind][1], "stream": True}
+    with contextlib.closing(http.client.HTTPConnection(
+            "127.0.0.1", call.attempt(path).port, timeout=600)) as connection:
+        try:
+            connection.request("POST", path, json.dumps(body), {
+                "content-type": "application/json", "anthropic-version": "2023-06-01",
+                "authorization": f"Bearer {call.client.key}"})
+            reply = connection.getresponse()
+            call.replied(reply.status, reply.headers)
+        finally:
+            call.replied(None, {})
+        if reply.status != 200:
+            return clients.refusal(reply.status, reply.read().decode(errors="replace"))
+        for line in reply:
+            if not line.startswith(b"data: {") or not line.endswith(b"\n"):
+                continue
+            event = json.loads(line[6:])
+            part = (event.get("choices") or [event])[0]
+            delta = part.get("delta", {})
+            text += delta.get("content") or delta.get("text") or ""
+            if part.get("finish_reason") or delta.get("stop_reason"):
+                return Answer("result", describe(text))
+    return Answer("error", detail="the stream was cut")
+
+
+def by_capped(call: Call, order: Order) -> Answer:
+    """By SQL, under a budget that runs out."""
+    db, tag = call.client.db, order.tags[0]
+    task = db.execute("SELECT payonce.enqueue('capped', %s, dedupe_key => %s)",
+                      order.input(kind="chat") | {"max_tokens": CAPPED_TOKENS},
+                      f"{call.client.name} {order.key}")
+    call.accepted(tag, task)
+    while not db.try_rows(f"SELECT FROM payonce.generation_task t WHERE id = %s AND {OVER_BUDGET}",
+                          task):
+        if answer := clients.task_answer(call, task):
+            return answer
+        time.sleep(clients.POLL_SECONDS)
+    return Answer("over_budget")
+
+
+OVER_BUDGET = """(t.kind = 'capped' AND t.status = 'PENDING' AND (t.reason = 'budget' AND NOT t.due
+    OR EXISTS (SELECT FROM payonce.kind_hold h WHERE h.kind = t.kind AND h.reason = 'budget')))"""
+
+
+class Way(NamedTuple):
+    share: int  # of the orders
+    kinds: list[str]
+    function: Callable[[Call, Order], Any] | None = None
+    purchases: int = 1
+    last_kind: str | None = None  # of its last purchase, if that is not the order's
+    key_share: float = 1  # of its orders that have a key
+    leave_share: float = 0  # of its callers that leave early
+    is_batch: bool = False  # its rerun buys nothing, even after a purge
+    is_recent: bool = False  # the releases before text batches do not have it
+    ages: tuple[int, ...] = (10, 30)  # in days, of the orders that precede the run
+
+
+WAYS = {
+    "sql": Way(20, list(KINDS), ages=(10, 30, 100)),
+    "plain": Way(22, ["chat", "claude", "image"], key_share=0.5, leave_share=0.25),
+    "stream": Way(18, TEXT_KINDS, key_share=0.5, leave_share=0.25),
+    "polled": Way(14, ["picture"], key_share=0.5, leave_share=0.25),
+    "api": Way(12, list(KINDS)),
+    "run": Way(8, list(KINDS), purchases=3, leave_share=0.75, is_recent=True),
+    "job": Way(4, ["image", "picture"], purchases=2, last_kind="claude"),
+    "batch": Way(3, ["image", "picture"], by_batch, 5, leave_share=0.25, is_batch=True,
+                 ages=(10, 10, 10, 10, 30)),
+    "text": Way(3, TEXT_KINDS, by_text_batch, 5, leave_share=0.25, is_batch=True, is_recent=True,
+                ages=(10, 30, 30, 100)),
+    "samples": Way(4, TEXT_KINDS, by_sampling, key_share=0, is_recent=True, ages=()),
+    "capped": Way(6, ["capped"], by_capped, is_recent=True, ages=()),
+}
+clients.WAYS |= {name: way.function for name, way in WAYS.items() if way.function}
