@@ -19,6 +19,13 @@ libreport_a_SOURCES = \
 	common/sheet/sheet.h \
 	common/sheet/sheet_cell.c \
 	common/sheet/sheet_read.c \
+	common/sheet/xlsx.h \
+	common/sheet/xlsx_book.c \
+	common/sheet/xlsx_format.c \
+	common/sheet/xlsx_former.c \
+	common/sheet/xlsx_parts.h \
+	common/sheet/xlsx_sheet.c \
+	common/sheet/xlsx_xml.c \
 	common/report/spend.c \
 	common/report/spend.h \
 	common/report/table.c \
@@ -27,3 +34,4 @@ libreport_a_SOURCES = \
 	common/opts/when.c \
 	common/opts/when.h \
 	common/report/words.c
+libreport_a_CFLAGS = $(AM_CFLAGS) $(XLSX_CFLAGS)

@@ -16,6 +16,7 @@
 
 #define SHEET_NUMBER_MAX	48
 #define SHEET_BOM		"\xef\xbb\xbf"	/* Excel needs it for UTF-8 */
+#define SHEET_MERGED		"\1"
 
 struct sheet_parser;
 
@@ -41,6 +42,12 @@ struct sheet {
 int	sheet_open(struct sheet *, const char *path, const char *const *hints);
 /* The same for a result of decode_open(), which the sheet then owns. */
 int	sheet_open_file(struct sheet *, FILE *, const char *const *hints);
+/*
+ * The same for a result of xlsx_convert().  A line is then a row of the sheet,
+ * and cells to the right of the header are unnamed columns.  A cell that begins
+ * with SHEET_MERGED repeats another one: it is no value of the row's own.
+ */
+int	sheet_open_grid(struct sheet *, FILE *, const char *const *hints);
 /*
  * Returns 1 for a row, 0 at the end, or a negative code with "line N: ..." in
  * error.  Reading can continue after PO_ERANGE (a row with too many cells).

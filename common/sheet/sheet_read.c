@@ -19,7 +19,10 @@ struct sheet_parser {
 	size_t			 count;		/* cells in the row */
 	size_t			 filled;	/* those that are not empty */
 	size_t			 width;		/* up to the last of those */
+	size_t			 first;		/* the first of those */
+	size_t			 named;		/* the width of the header */
 	size_t			 line;
+	bool			 is_grid;
 	bool			 is_after_cr;
 	bool			 is_unquoted;	/* quotes are text */
 	bool			 is_complete;
@@ -66,13 +69,20 @@ on_row(int terminator, void *arg)
 
 	(void)terminator;
 	p->is_complete = true;
+	p->line += p->is_grid;
 	for (size_t i = 0; i < p->count; i++) {
 		char	*cell = next;
 
 		next += strlen(cell) + 1;
+		if (p->is_grid && *cell == *SHEET_MERGED) {
+			p->cells[i] = p->named > 0 ? decode_trim(cell + 1) :
+			    p->empty;
+			continue;
+		}
 		p->cells[i] = decode_trim(cell);
 		if (p->cells[i][0] != '\0') {
-			p->filled++;
+			if (p->filled++ == 0)
+				p->first = i;
 			p->width = i + 1;
 		}
 	}
@@ -89,7 +99,7 @@ next_byte(struct sheet_parser *p)
 	p->is_after_cr = c == '\r';
 	if (c == '\r')
 		c = '\n';
-	p->line += c == '\n';
+	p->line += c == '\n' && !p->is_grid;
 	return c;
 }
 
@@ -245,11 +255,24 @@ is_unquoted(struct sheet *s, const char *const *hints)
 	return rc == PO_EINVAL;
 }
 
-int
-sheet_open_file(struct sheet *s, FILE *file, const char *const *hints)
+static size_t
+measure_grid(struct sheet *s, size_t header)
+{
+	size_t	 width = 0;
+
+	restart(s, ',');
+	for (size_t n = 0; read_filled_row(s) == 1; n++)
+		if (n >= header && s->parser->width > width)
+			width = s->parser->width;
+	return width;
+}
+
+static int
+open_sheet(struct sheet *s, FILE *file, const char *const *hints, bool is_grid)
 {
 	struct sheet_parser	*p = mem_alloc(sizeof(*p));
 	struct layout		 best = { .delimiter = ',' };
+	size_t			 width;
 	int			 rc = 1;
 
 	*s = (struct sheet){ .parser = p, .line = 1 };
@@ -259,13 +282,15 @@ sheet_open_file(struct sheet *s, FILE *file, const char *const *hints)
 	}
 	p->file = file;
 	buf_init(&p->row, ROW_MAX);
-	p->is_unquoted = is_unquoted(s, hints);
-	for (const char *d = ",;\t|"; *d != '\0'; d++) {
+	p->is_grid = is_grid;
+	p->is_unquoted = !is_grid && is_unquoted(s, hints);
+	for (const char *d = is_grid ? "," : ",;\t|"; *d != '\0'; d++) {
 		struct layout	 l = try_delimiter(s, *d, hints);
 
 		if (l.score > best.score)
 			best = l;
 	}
+	width = is_grid ? measure_grid(s, best.header) : 0;
 	restart(s, best.delimiter);
 	for (size_t i = 0; rc == 1 && i <= best.header; i++)
 		rc = read_filled_row(s);
@@ -275,11 +300,25 @@ sheet_open_file(struct sheet *s, FILE *file, const char *const *hints)
 	s->title_rows = best.header;
 	s->columns = p->columns;
 	s->cells = p->cells;
-	s->ncolumns = p->width;
+	p->named = p->width;
+	s->ncolumns = width > p->named ? width : p->named;
 	for (size_t i = 0; i < s->ncolumns; i++)
-		if ((p->columns[i] = mem_strdup(p->cells[i])) == NULL)
+		if ((p->columns[i] = mem_strdup(i < p->named ? p->cells[i] :
+		    "")) == NULL)
 			return fail(s, PO_ENOMEM, "out of memory");
 	return 0;
+}
+
+int
+sheet_open_file(struct sheet *s, FILE *file, const char *const *hints)
+{
+	return open_sheet(s, file, hints, false);
+}
+
+int
+sheet_open_grid(struct sheet *s, FILE *file, const char *const *hints)
+{
+	return open_sheet(s, file, hints, true);
 }
 
 int
@@ -307,13 +346,14 @@ sheet_next(struct sheet *s)
 			return fail(s, PO_ERANGE, "the row has more cells than "
 			    "the header; quote cells that contain the "
 			    "delimiter");
-		is_header = s->ncolumns > 1;
+		is_header = p->named > 1;
 		for (size_t i = 0; i < s->ncolumns; i++) {
 			if (i >= p->count)
 				p->cells[i] = p->empty;
 			is_header &= strcmp(p->cells[i], p->columns[i]) == 0;
 		}
-	} while (is_header);
+		/* A note beside the table may have a row of its own. */
+	} while (is_header || p->first >= p->named);
 	return 1;
 }
 

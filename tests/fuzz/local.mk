@@ -20,7 +20,8 @@ fuzz_programs = \
 	tests/fuzz/fuzz_money \
 	tests/fuzz/fuzz_receipt \
 	tests/fuzz/fuzz_retry \
-	tests/fuzz/fuzz_url
+	tests/fuzz/fuzz_url \
+	tests/fuzz/fuzz_xlsx
 EXTRA_PROGRAMS += $(fuzz_programs)
 FULL_TESTS += $(fuzz_programs)
 EXTRA_DIST += tests/fuzz/driver.c tests/fuzz/libfuzzer.c \
@@ -48,6 +49,8 @@ tests_fuzz_fuzz_retry_SOURCES = tests/fuzz/fuzz_retry.c $(fuzz_main)
 tests_fuzz_fuzz_retry_LDFLAGS = $(fuzz_ldflags)
 tests_fuzz_fuzz_url_SOURCES = tests/fuzz/fuzz_url.c $(fuzz_main)
 tests_fuzz_fuzz_url_LDFLAGS = $(fuzz_ldflags)
+tests_fuzz_fuzz_xlsx_SOURCES = tests/fuzz/fuzz_xlsx.c $(fuzz_main)
+tests_fuzz_fuzz_xlsx_LDFLAGS = $(fuzz_ldflags)
 
 clean-local: clean-fuzz
 clean-fuzz:

@@ -1,0 +1,42 @@
+/*
+ * xlsx.h - converts a worksheet of an .xlsx workbook for sheet_open_grid().
+ *
+ * A cell becomes the text of its value: a number with at most 15 digits, a date
+ * or time in ISO 8601's order, or a code with its leading zeros.
+ */
+#ifndef PAYONCE_SHEET_XLSX_H
+#define PAYONCE_SHEET_XLSX_H
+
+#include <stddef.h>
+#include <stdio.h>
+
+#define XLSX_NAME_MAX		128
+#define XLSX_UNCALCULATED	"#UNCALCULATED!"	/* a formula's cell */
+
+enum xlsx_reading {
+	XLSX_VALUES,
+	XLSX_WITH_UNITS,	/* "12.50 USD" instead of "12.5" */
+	/* What earlier releases got from these two versions of xlsx2csv. */
+	XLSX_FORMER_0_7,
+	XLSX_FORMER_0_8
+};
+
+struct xlsx_report {
+	char	sheet[XLSX_NAME_MAX];		/* that was read */
+	char	hidden_sheet[XLSX_NAME_MAX];	/* that was skipped, or "" */
+	size_t	hidden_rows;			/* with values; they are read */
+	char	hidden_list[80];		/* the first: "3, 7" */
+	char	error[512];
+};
+
+/*
+ * Writes one CSV record for each row.  sheet is a name, or NULL for the first
+ * visible one.  Returns 0, or a negative code with a message in the report;
+ * PO_ENOENT means that another sheet must be named.
+ */
+int	 xlsx_convert(int fd, const char *sheet, enum xlsx_reading, FILE *out,
+	    struct xlsx_report *);
+/* What earlier releases did to a cell after trimming it, in place. */
+char	*xlsx_former_cell(char *);
+
+#endif

@@ -1,0 +1,82 @@
+/*
+ * xlsx_parts.h - what the files of the workbook reader share.
+ *
+ * Functions return 0, or a negative code with a message in the report.
+ */
+#ifndef PAYONCE_SHEET_XLSX_PARTS_H
+#define PAYONCE_SHEET_XLSX_PARTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/buf.h"
+#include "common/sheet/xlsx.h"
+
+#define XLSX_BYTES_MAX	(1 << 30)	/* of a part, and of the result */
+#define XLSX_PATH_MAX	512
+#define XLSX_CODE_MAX	256		/* of a number format, with its NUL */
+
+/* Strings by number. */
+struct xlsx_list {
+	struct buf	text;		/* each with its NUL */
+	struct buf	offsets;	/* of uint32_t */
+};
+
+struct xlsx_book {
+	struct zip		*zip;
+	struct xlsx_report	*report;
+	enum xlsx_reading	 reading;
+	int			 rc;		/* the first failure */
+	char			 sheet_path[XLSX_PATH_MAX];
+	struct xlsx_list	 strings;	/* shared */
+	struct xlsx_list	 formats;	/* the code of each style */
+	bool			 is_1904;
+	bool			 was_1904;	/* for xlsx2csv */
+	bool			 is_recalculated;	/* when it is opened */
+};
+
+/* Names come without their prefix.  Any of the functions may be NULL. */
+struct xlsx_handlers {
+	void	(*start)(void *arg, const char *name, const char **attributes);
+	void	(*end)(void *arg, const char *name, bool has_prefix);
+	void	(*text)(void *arg, const char *text, size_t len);
+};
+
+/* xlsx_xml.c */
+
+/* Keeps the first failure, which also ends xlsx_parse(). */
+int	xlsx_fail(struct xlsx_book *, int code, const char *fmt, ...)
+	    __attribute__((format(printf, 3, 4)));
+bool	xlsx_has_part(const struct xlsx_book *, const char *path);
+int	xlsx_parse(struct xlsx_book *, const char *path,
+	    const struct xlsx_handlers *, void *arg);
+/* "" if it is absent. */
+const char	*xlsx_attribute(const char **attributes, const char *name);
+bool	xlsx_is_true(const char *value);
+/* Appends a text with its _xHHHH_ escapes decoded; 0 or PO_ENOMEM. */
+int	xlsx_put_text(struct buf *, const char *);
+
+/* xlsx_book.c */
+
+/* NULL if there is no such number. */
+const char	*xlsx_list_at(const struct xlsx_list *, const char *number);
+
+/* xlsx_sheet.c */
+int	xlsx_write_sheet(struct xlsx_book *, FILE *out);
+
+/* xlsx_format.c: these return 0 or PO_ENOMEM */
+
+/* The code of a built-in format; "" if it shows a plain number. */
+const char	*xlsx_builtin_format(int64_t id, bool is_former);
+bool	xlsx_parse_number(const char *, double *ret);
+/* Appends "YYYY-MM-DD" for days since 1899-12-30. */
+int	xlsx_put_day(struct buf *, int64_t days);
+int	xlsx_put_number(const struct xlsx_book *, const char *stored,
+	    const char *code, struct buf *out);
+int	xlsx_put_iso_date(const char *stored, struct buf *out);
+
+/* xlsx_former.c */
+int	xlsx_put_former_number(const struct xlsx_book *, const char *stored,
+	    const char *code, struct buf *out);
+
+#endif
