@@ -16,10 +16,13 @@ libcli_a_SOURCES = \
 	cli/batch/batch.h \
 	cli/batch/check.c \
 	cli/batch/collect.c \
+	cli/batch/dialect.c \
 	cli/batch/fields.c \
 	cli/batch/fill.c \
 	cli/batch/follow.c \
+	cli/batch/former.c \
 	cli/batch/kept.c \
+	cli/batch/key.c \
 	cli/batch/output.c \
 	cli/batch/parked.c \
 	cli/batch/prompt.c \

@@ -91,7 +91,7 @@ put_paths(struct buf *out, const char *name, const struct selectors *list)
 static int
 put_words(struct buf *out, const char *name, const struct words *list)
 {
-	int	 rc = buf_printf(out, ",\"%s\":[", name);
+	int	 rc = buf_printf(out, "%s\"%s\":[", comma(out), name);
 
 	for (size_t i = 0; rc == 0 && i < list->count; i++)
 		rc = put_string(out, comma(out), list->v[i],
@@ -137,22 +137,61 @@ put_text_paths(struct buf *out, const struct provider *p, const struct desc *d)
 }
 
 static int
+put_texts(struct buf *out, const char *const (*members)[2])
+{
+	int	 rc = 0;
+
+	for (; rc == 0 && (*members)[0] != NULL; members++)
+		rc = put_text(out, (*members)[0], (*members)[1]);
+	return rc;
+}
+
+/*
+ * "prompt" builds the input that a row's key hashes, and is all that earlier
+ * releases know.  A file that overrides a template also keys its rows by it.
+ */
+static int
+put_keyed(struct buf *out, const struct prompt_rules *r, const struct desc *d)
+{
+	const char *const	 members[][2] = {
+		{ "body", is_same_file(d, "prompt.keyed_body", "prompt.body") ?
+		    r->keyed_body : r->body },
+		{ "document", is_same_file(d, "prompt.keyed_document",
+		    "prompt.document") ? r->keyed_document : r->document },
+		{ "system", r->system }, { "text", r->text },
+		{ "image", r->image }, { "link", r->link },
+		{ "schema", r->schema }, { NULL, NULL }
+	};
+
+	return buf_puts(out, ",\"prompt\":{") != 0 ||
+	    put_texts(out, members) != 0 ? PO_ENOMEM : buf_putc(out, '}');
+}
+
+static int
+put_request(struct buf *out, const struct prompt_rules *r)
+{
+	const char *const	 members[][2] = {
+		{ "body", r->body }, { "document", r->document },
+		{ "other_schema", r->other_schema },
+		{ "max_tokens", r->max_tokens }, { NULL, NULL }
+	};
+
+	return buf_puts(out, ",\"request\":{") != 0 ||
+	    put_texts(out, members) != 0 ||
+	    put_words(out, "schema_models", &r->schema_models) != 0 ||
+	    put_words(out, "keywords", &r->keywords) != 0 ||
+	    put_words(out, "demands", &r->demands) != 0 ? PO_ENOMEM :
+	    buf_putc(out, '}');
+}
+
+static int
 put_prompt(struct buf *out, const struct provider *p, const struct desc *d)
 {
 	const struct prompt_rules	*r = &p->prompt;
-	const char *const		 members[][2] = {
-		{ "body", r->body }, { "system", r->system },
-		{ "text", r->text }, { "image", r->image },
-		{ "link", r->link }, { "document", r->document },
-		{ "schema", r->schema }
-	};
-	int				 rc = buf_puts(out, ",\"prompt\":{");
+	int				 rc = put_keyed(out, r, d);
 
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++)
-		if (rc == 0)
-			rc = put_text(out, members[i][0], members[i][1]);
 	if (rc == 0)
-		rc = buf_putc(out, '}');
+		rc = put_request(out, r);
 	/* A copy with a request of its own may take other inputs. */
 	if (rc == 0 && is_same_file(d, "prompt.requires", "submit.url") &&
 	    is_same_file(d, "prompt.requires", "submit.body"))
@@ -183,4 +222,10 @@ chat_put_rules(const struct provider *p, const struct desc *d, struct buf *out)
 	    put_prompt(out, p, d) != 0 ||
 	    buf_printf(out, ",\"sets_model\":%s}", is_passed ? "false" :
 	    "true") != 0 ? PO_ENOMEM : 0;
+}
+
+const char *
+provider_text_model(const struct provider *p)
+{
+	return p->prompt.model;
 }

@@ -16,5 +16,7 @@
  */
 int	chat_put_rules(const struct provider *, const struct desc *,
 	    struct buf *out);
+/* The default model of a private batch with a prompt; NULL: the example's. */
+const char	*provider_text_model(const struct provider *);
 
 #endif

@@ -292,6 +292,9 @@ struct stream_rules {
 struct prompt_rules {
 	char			*body, *system, *schema;
 	char			*text, *image, *link, *document;
+	char			*other_schema, *keyed_body, *keyed_document;
+	char			*max_tokens, *model;	/* names, not JSON */
+	struct words		 schema_models, keywords, demands;
 	struct words		 requires;	/* an input has one of them */
 };
 

@@ -38,6 +38,7 @@ GRANT EXECUTE ON FUNCTION
     payonce.attach(bytea, text), payonce.attach(bytea, text, text),
     payonce.batch_begin, payonce.batch_add, payonce.batch_end,
     payonce.batch_expect, payonce.batch_read, payonce.row_digest,
+    payonce.batch_misread,
     payonce.retry, payonce.retry_tasks,
     -- for a trial of enqueue()
     payonce.budgets_of(payonce.generation_task),

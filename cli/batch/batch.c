@@ -23,6 +23,8 @@ struct options {
 	const char		*prompt, *system, *fields, *schema;
 	const char		*settings[REPEATS_MAX + 1];
 	const char		*limit;
+	const char		*max_tokens;
+	int64_t			 tokens;
 	const char		*files;
 	const char		*dedupe;
 	bool			 is_retry;
@@ -92,8 +94,9 @@ read_request(struct batch *b, const struct options *o)
 		rc = fields_parse(b, o->fields);
 	if (rc == 0 && o->schema != NULL)
 		rc = fields_read_schema(b, o->schema);
-	if (rc == 0 && b->has_steps && o->settings[0] != NULL)
-		rc = cli_usage(b->cli, "--set does not apply to a job's steps");
+	if (rc == 0 && b->has_steps && (o->settings[0] || o->tokens > 0))
+		rc = cli_usage(b->cli, "%s does not apply to a job's steps",
+		    o->tokens > 0 ? "--max-tokens" : "--set");
 	return rc != 0 ? rc : settings_parse(b, o->settings);
 }
 
@@ -108,15 +111,17 @@ send_rows(struct batch *b, struct quote *quote)
 	size_t		 cap = 0;
 	int		 rc = 0;
 
-	buf_init(&chunk, 2 * INPUT_BYTES_MAX);
+	buf_init(&chunk, 5 * INPUT_BYTES_MAX);
 	(void)fseek(b->rows, 0, SEEK_SET);
 	for (size_t left = b->nrows; rc == 0 && left > 0; left--) {
 		const bool	 is_full = left == 1 ||
 				    buf_left(&chunk) > CHUNK_BYTES;
 
-		if (getline(&line, &cap, b->rows) < 0 || buf_printf(&chunk,
-		    "%c%s%s", buf_left(&chunk) == 0 ? '[' : ',', line,
-		    is_full ? "]" : "") != 0) {
+		/* The line lacks its opening brace. */
+		if (getline(&line, &cap, b->rows) < 0 || buf_puts(&chunk,
+		    buf_left(&chunk) == 0 ? "[{" : ",{") != 0 ||
+		    former_put(b, b->nrows - left, &chunk) != 0 ||
+		    buf_printf(&chunk, "%s%s", line, is_full ? "]" : "") != 0) {
 			cli_fail(b->cli, NULL, "out of memory");
 			rc = EXIT_CODE_FAILED;
 		} else if (is_full) {
@@ -125,6 +130,8 @@ send_rows(struct batch *b, struct quote *quote)
 			    "SELECT * FROM " ADD_ROWS("true")), 5, params) :
 			    execute(b->cli, "SELECT count(*) FROM "
 			    ADD_ROWS("false"), 5, params);
+			if (rc == 0 && quote != NULL)
+				rc = former_find(b, params);
 			buf_reset(&chunk);
 		}
 	}
@@ -167,7 +174,7 @@ plan(struct batch *b, struct quote *q)
 		return EXIT_CODE_FAILED;
 	if (b->is_resumed && b->job[0] == '\0')
 		return refuse_unknown(b);
-	if (send_rows(b, q) != 0)
+	if (former_read(b) != 0 || send_rows(b, q) != 0)
 		return EXIT_CODE_FAILED;
 	if (q->unknown_kind[0] != '\0') {
 		cli_fail(b->cli, "`payonce status` lists the kinds", "no host "
@@ -180,6 +187,7 @@ plan(struct batch *b, struct quote *q)
 		(void)fprintf(out, "limit   the first %lld\n",
 		    (long long)b->limit);
 	check_redone(b, out);
+	former_report(b, out);
 	if (b->first_input != NULL)
 		term_wrap(b->cli, out, "first   ", "        ", b->first_input);
 	(void)fprintf(out, "to buy  %s\n", q->tasks > 0 ? quote_text(q, text) :
@@ -244,9 +252,12 @@ print_order(const struct batch *b, const struct quote *q)
 static int
 connect_kind(struct batch *b, struct options *o, bool is_real)
 {
-	int	 rc = is_real ? instance_join_batch(b->cli, &o->real, b->key) :
-		    0;
+	int	 rc;
 
+	/* A batch that an older release began may be one of pictures. */
+	o->real.wants_text = o->prompt != NULL &&
+	    (!b->is_earlier || buf_left(&b->prompt.schema) > 0);
+	rc = is_real ? instance_join_batch(b->cli, &o->real, b->key) : 0;
 	if (rc == 0)
 		rc = db_open(b->cli);
 	return rc != 0 ? rc : prompt_load_rules(b);
@@ -256,17 +267,20 @@ connect_kind(struct batch *b, struct options *o, bool is_real)
 static int
 prepare(struct batch *b, struct options *o, bool is_real)
 {
-	int	 rc = read_request(b, o);
+	const bool	 needs_rules = o->prompt != NULL || o->tokens > 0;
+	int		 rc = read_request(b, o);
 
 	if (rc == 0)
 		rc = attach_init(b->cli, &b->attachments, b->path, o->files);
 	if (rc == 0)
 		rc = output_identify(b, o->dedupe);
-	if (rc == 0 && o->prompt != NULL)
+	if (rc == 0 && needs_rules)
 		rc = connect_kind(b, o, is_real);
+	if (rc == 0 && o->tokens > 0)
+		rc = settings_limit(b, o->tokens);
 	if (rc == 0)
 		rc = rows_read(b);
-	if (rc == 0 && o->prompt == NULL)
+	if (rc == 0 && !needs_rules)
 		rc = connect_kind(b, o, is_real);
 	return rc != 0 ? rc : check_endpoint(b);
 }
@@ -308,6 +322,8 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		{ "fields", &o.fields, NULL }, { "schema", &o.schema, NULL },
 		{ "set", o.settings, NULL }, { "redo", b.redo, NULL },
 		{ "limit", &o.limit, NULL }, { "sheet", &b.sheet, NULL },
+		{ "max-tokens", &o.max_tokens, NULL },
+		{ "redo-misread", NULL, &b.redoes_misread },
 		{ "name", &b.name_column, NULL },
 		{ "text", &b.text_columns, NULL },
 		{ "attach", &b.attach_columns, NULL },
@@ -338,6 +354,9 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli, "--no-wait needs an installed service");
 	if (o.limit != NULL && !opts_i64(cli, "--limit", o.limit, 1, &b.limit))
 		return EXIT_CODE_USAGE;
+	if (o.max_tokens != NULL &&
+	    !opts_i64(cli, "--max-tokens", o.max_tokens, 1, &o.tokens))
+		return EXIT_CODE_USAGE;
 	b.is_retry = o.is_retry;
 	b.kind = o.real.provider = argv[0];
 	b.path = argv[1];
@@ -345,17 +364,21 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	o.real.asks_nothing = o.order.is_yes || o.order.is_dry;
 	buf_init(&b.template, INPUT_BYTES_MAX);
 	buf_init(&b.settings, INPUT_BYTES_MAX);
+	buf_init(&b.token_limit, INPUT_BYTES_MAX);
+	buf_init(&b.prompt.adapted, INPUT_BYTES_MAX);
 	buf_init(&b.rules, INPUT_BYTES_MAX);
 	buf_init(&b.prompt.schema, INPUT_BYTES_MAX);
 	buf_init(&b.prompt.closed, INPUT_BYTES_MAX);
 	rc = run(&b, &o, is_real);
 	db_close(cli);
 	instance_leave(&o.real);
+	former_done(&b);
 	rows_done(&b);
 	prompt_done(&b.prompt);
 	attach_done(&b.attachments);
 	buf_done(&b.template);
 	buf_done(&b.settings);
+	buf_done(&b.token_limit);
 	buf_done(&b.rules);
 	return rc;
 }

@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #include "cli/attach.h"
+#include "common/sheet/xlsx.h"
 
 #define ROW_NAME_MAX	200
 #define ROW_FIELDS_MAX	1024
@@ -24,11 +25,13 @@ struct slot {
 	uint32_t	len[LISTINGS];	/* of its lines in the spool */
 	off_t		at;		/* where those begin */
 	off_t		cells_at;	/* in batch.cells */
+	uint64_t	print;		/* see key_print() */
 	int64_t		digest;		/* as enqueued */
 	int64_t		seen;		/* its tasks' states when last read */
 	int64_t		hash;		/* of its line of answers.jsonl */
 	int64_t		task;		/* that answered; negative: unusably */
 	bool		is_indexed;	/* kept.c has recorded these two */
+	bool		is_misread;	/* see former.c */
 	bool		is_member;	/* --limit has not left it out */
 	bool		is_final;	/* it has succeeded and is saved */
 };
@@ -37,8 +40,11 @@ struct slot {
 struct prompt {
 	char		*text, *system;		/* with {{column}} */
 	struct buf	 schema;		/* empty: none */
-	struct buf	 closed;		/* the same as it is sent */
+	struct buf	 closed;		/* the same in a row's key */
 	bool		 is_strict;
+	struct buf	 adapted;		/* if not empty, it is sent */
+	bool		 is_beyond;		/* the API cannot enforce it */
+	char		*model;			/* of the kind, or NULL */
 	char		*fields[ANSWERS_MAX];	/* its properties */
 	size_t		 nfields;
 };
@@ -57,11 +63,13 @@ struct batch {
 	const char		*ignored_columns;
 	const char		*redo[REPEATS_MAX + 1];	/* "a,b" each */
 	bool			 is_retry;
+	bool			 redoes_misread;
 	int64_t			 limit;			/* 0: all rows */
 	struct buf		 template;		/* empty: none */
 	bool			 has_steps;		/* it is a job */
 	struct prompt		 prompt;		/* text NULL: none */
 	struct buf		 settings;		/* --set: an array */
+	struct buf		 token_limit;		/* the same */
 	struct buf		 rules;		/* of payonce.provider_chat */
 	struct attachments	 attachments;
 	FILE			*rows;	/* checked, one JSON object a line */
@@ -71,19 +79,25 @@ struct batch {
 	char			*columns[ROW_FIELDS_MAX];	/* of cells */
 	size_t			 ncolumns;
 	bool			 has_semicolons;
-	bool			 is_workbook;
+	FILE			*workbook;		/* NULL: it is text */
+	struct former		*former;		/* NULL: not needed */
+	void			*seen;			/* see key_see() */
+	struct buf		 filled;		/* scratch for a row */
 	char			*first_input;
 	char			 endpoint[128];	/* that a request file names */
 	char			 key[1025];		/* of the job */
 	bool			 is_resumed;		/* out had the key */
+	bool			 is_earlier;	/* an older release began it */
 	char			 job[24];		/* "": none yet */
 	size_t			 members;		/* rows in the job */
 	size_t			 succeeded;		/* rows, at the end */
 	size_t			 unusable;		/* answers, the same */
 	size_t			 unsaved;		/* results not copied */
-	size_t			 purged;		/* rows without a copy */
+	size_t			 misread;		/* rows */
+	size_t			 purged;		/* rows with no copy */
 	char			 purged_names[200];	/* the first of them */
 	bool			 has_replaced;		/* the listings */
+	bool			 has_truncated;		/* answers */
 };
 
 enum field_use { FIELD_UNUSED, FIELD_SENT, FIELD_ATTACHED };
@@ -100,24 +114,66 @@ struct row {
 	size_t		 count;
 	size_t		 line;
 	char		 delimiter;
+	bool		 is_former;	/* as an earlier release read it */
 	const struct field *name;	/* NULL: named by its number */
 	char		 error[512];
 };
 
 /* rows.c: checks the whole file and fills batch.rows, cells and slots */
 int	rows_read(struct batch *);
+struct sheet;
+int	rows_open_sheet(const struct batch *, struct sheet *, FILE *);
+struct slot	*rows_find(const struct batch *, int64_t line);
 void	rows_done(struct batch *);
+
+/* key.c */
+
+struct seen {
+	size_t	line;		/* where it was first */
+	size_t	count;		/* for the caller */
+	char	key[];
+};
+
+/* Finds or adds a name, ignoring case; NULL: out of memory. */
+struct seen	*key_see(struct batch *, const char *key, size_t line);
+/* Sets row.name from --name, or else from the column usual. */
+void	key_find_name(const struct batch *, struct row *, const char *usual);
+void	key_put_name(const char *text, char name[ROW_NAME_MAX + 1]);
+/*
+ * Builds the input that a row's key hashes or, given that as keyed, the one
+ * that is sent.  body is that of a request file, or absent.  As fill_row().
+ */
+int	key_build(struct batch *, struct row *, struct jtext body,
+	    const struct jtext *keyed, struct buf *out);
+uint64_t key_hash(struct batch *, struct jtext input);
+/* Differs if the input's hash does, or the name ("": none) in the identity. */
+uint64_t key_print(uint64_t hash, const char *name);
+/*
+ * Appends an unnamed row's identity, "the nth with this content", as JSON.
+ * reading is 0, or the number of a former one.  0 or PO_ENOMEM.
+ */
+int	key_put_number(struct batch *, uint64_t hash, int reading,
+	    struct buf *out);
+
+/* former.c */
+int	former_read(struct batch *);
+/* Appends the members that a row needs, if any; 0 or a negative code. */
+int	former_put(const struct batch *, size_t row, struct buf *out);
+/* Marks the misread rows of a chunk; params are those of batch_add(). */
+int	former_find(struct batch *, const char *const *params);
+void	former_report(const struct batch *, FILE *);
+void	former_done(struct batch *);
 
 /* workbook.c: decode_open() that also takes .xlsx; NULL after the error */
 FILE	*workbook_open(struct batch *);
-/* Removes escaped carriage returns, and the time of a date that has none. */
-char	*workbook_cell(char *);
+FILE	*workbook_convert(const struct batch *, enum xlsx_reading);
 
 /* check.c: what is plainly not meant */
 struct check;
 struct check	*check_new(struct batch *);
 /* Warns once for each column that names files or models to no effect. */
 void	check_columns(struct check *, const struct row *);
+void	check_total(struct check *, const struct row *);
 /* Whether --redo names this row. */
 bool	check_redo(struct check *, const struct row *, const char *name);
 /* Reports the names of --redo that no row has, returns how many, and frees. */
@@ -148,6 +204,11 @@ bool	fill_is_listed(const char *list, const char *name);
 /* fields.c: both fill the schema and its fields */
 int	fields_parse(struct batch *, const char *list);
 int	fields_read_schema(struct batch *, const char *word);
+/* What a "$ref" of the form "#/a/b" points to (RFC 6901); absent otherwise. */
+struct jtext	fields_follow_ref(struct jtext root, struct jtext ref);
+
+/* dialect.c: false if the API that rules describe cannot enforce the schema */
+bool	dialect_adapt(struct jtext schema, struct jtext rules, struct buf *out);
 
 /* prompt.c */
 
@@ -156,14 +217,20 @@ int	prompt_read(struct batch *, const char *option, const char *word,
 	    char **ret);
 /* Fetches batch.rules, and checks that they support the prompt. */
 int	prompt_load_rules(struct batch *);
-/* As fill_row(). */
-int	prompt_fill(struct batch *, struct row *, struct buf *out);
+/* The member that limits the output; absent if the provider file has none. */
+struct jtext	prompt_limit_name(const struct batch *);
+/* As key_build(). */
+int	prompt_fill(struct batch *, struct row *, const struct jtext *keyed,
+	    struct buf *out);
 void	prompt_done(struct prompt *);
 
 /* settings.c */
 int	settings_parse(struct batch *, const char *const *words);
-/* Merges them into an input; as fill_row(). */
-int	settings_apply(struct batch *, struct row *, struct buf *input);
+/* Fills batch.token_limit; needs the rules. */
+int	settings_limit(struct batch *, int64_t tokens);
+/* Merges either into an input; as fill_row(). */
+int	settings_apply(struct batch *, const struct buf *settings, struct row *,
+	    struct buf *input);
 
 /* follow.c: real is NULL with an installed service */
 struct instance;

@@ -10,10 +10,13 @@
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 
+enum { TOTALS_SHOWN = 5 };
+
 struct check {
 	struct batch	*batch;
 	char		*warned[ROW_FIELDS_MAX];	/* columns */
 	size_t		 nwarned;
+	size_t		 totals;
 	bool		 has_seen_model;
 	struct {
 		char	*names;		/* separated by NUL */
@@ -130,6 +133,46 @@ check_columns(struct check *c, const struct row *r)
 		mem_free(column);
 		mem_free(text);
 	}
+}
+
+static bool
+is_total(const char *cell, bool has_gap)
+{
+	char	 label[32];
+
+	if (strlcpy(label, cell, sizeof(label)) >= sizeof(label))
+		return false;
+	label[strcspn(label, ":")] = '\0';
+	return fill_is_listed("total,totals,grand total,subtotal,sum,summe,"
+	    "gesamt,gesamtsumme,totale,totaal,somme,合计,合計", label) ||
+	    (has_gap && (fnmatch("total *", label, FNM_CASEFOLD) == 0 ||
+	    fnmatch("* total", label, FNM_CASEFOLD) == 0));
+}
+
+/* A label such as "Total", followed by nothing but figures. */
+void
+check_total(struct check *c, const struct row *r)
+{
+	const char	*label = NULL;
+	size_t		 figures = 0;
+
+	for (size_t i = 0; r->delimiter != '\0' && i < r->count; i++) {
+		const char	*s = r->fields[i].text;
+
+		if (*s == '\0')
+			continue;
+		if (label == NULL)
+			label = s;
+		else if (strlen(s) < 32 && strpbrk(s, "#0123456789") != NULL)
+			figures++;
+		else
+			return;
+	}
+	if (figures > 0 && is_total(label, figures + 1 < r->count) &&
+	    c->totals++ < TOTALS_SHOWN)
+		cli_fail(c->batch->cli, NULL, "%s: line %zu: warning: this "
+		    "looks like a total row; delete it, or it is bought like "
+		    "the others", c->batch->path, r->line);
 }
 
 size_t

@@ -43,22 +43,10 @@ struct collector {
 	struct mono	 write_at;
 };
 
-static int
-compare_line(const void *line, const void *slot)
-{
-	const int64_t	 d = *(const int64_t *)line -
-			    ((const struct slot *)slot)->line;
-
-	return (d > 0) - (d < 0);
-}
-
 static struct slot *
 find_slot(const struct batch *b, const PGresult *res, int row)
 {
-	const int64_t	 line = db_i64(res, row, "line", 0);
-
-	return bsearch(&line, b->slots, b->nrows, sizeof(*b->slots),
-	    compare_line);
+	return rows_find(b, db_i64(res, row, "line", 0));
 }
 
 int
@@ -157,18 +145,21 @@ read_lines(struct collector *c)
 }
 
 static int
-put_result(struct collector *c, const PGresult *res, int i)
+put_result(struct collector *c, const struct slot *s, const PGresult *res,
+    int i)
 {
 	const struct output	*o = &c->output;
 	const bool		 is_unsaved = o->error[0] != '\0';
 	const char		*fault = db_text(res, i, "fault");
+	const char		*error = db_text(res, i, "error");
 	const char		*cells[] = { db_text(res, i, "name"),
 	    db_text(res, i, "line"), is_unsaved ? "not copied" : o->is_purged ?
 	    "purged" : fault != NULL ? fault :
 	    words_status(db_text(res, i, "status")),
 	    buf_text(&o->files), db_text(res, i, "cost"),
 	    db_text(res, i, "currency"),
-	    is_unsaved ? o->error : db_text(res, i, "error"),
+	    is_unsaved ? o->error : error == NULL && s->is_misread ?
+	    "bought with misread cells; --redo-misread buys it again" : error,
 	    db_text(res, i, "task") };
 
 	return sheet_put_row(&c->lines[RESULTS_CSV], cells,
@@ -181,8 +172,9 @@ spool_row(struct collector *c, struct slot *s, const PGresult *res, int i,
 {
 	for (int n = 0; n < LISTINGS; n++)
 		buf_reset(&c->lines[n]);
-	if (put_result(c, res, i) != 0 || answers_put_row(&c->answers, s, res,
-	    i, kept, &c->lines[ANSWERS_CSV], &c->lines[ANSWERS_JSONL]) != 0)
+	if (put_result(c, s, res, i) != 0 || answers_put_row(&c->answers, s,
+	    res, i, kept, &c->lines[ANSWERS_CSV],
+	    &c->lines[ANSWERS_JSONL]) != 0)
 		return output_fail(c->batch);
 	s->hash = kept_hash(c->batch, buf_text(&c->lines[ANSWERS_JSONL]),
 	    buf_left(&c->lines[ANSWERS_JSONL]));
@@ -252,6 +244,8 @@ take_row(struct collector *c, const PGresult *res, int i)
 	    db_text(res, i, "embedding") != NULL ? db_i64(res, i, "task", 0) :
 	    0;
 	c->has_answers |= s->task != 0;
+	b->has_truncated |= fill_is_listed("truncated", is_unusable ?
+	    db_text(res, i, "fault") : "");
 	rc = spool_row(c, s, res, i, kept);
 	free(kept);
 	return rc;

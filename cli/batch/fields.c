@@ -137,7 +137,7 @@ fields_parse(struct batch *b, const char *list)
 	    cli_usage(b->cli, "out of memory");
 }
 
-/* The closed copy of a schema, while it is written. */
+/* The closed copy of a schema.  Rows' keys hash it, so it must not change. */
 struct closing {
 	struct prompt	*prompt;
 	struct jtext	 root;
@@ -172,9 +172,8 @@ count_children(struct jtext v)
 	return n;
 }
 
-/* What a "$ref" of the form "#/a/b" points to (RFC 6901); absent otherwise. */
-static struct jtext
-follow_ref(struct jtext v, struct jtext ref)
+struct jtext
+fields_follow_ref(struct jtext v, struct jtext ref)
 {
 	char	*text = NULL, *rest, *name, *at;
 
@@ -211,7 +210,7 @@ bad_keyword(struct jtext o, struct jtext root)
 	    "oneOf", "allOf", "prefixItems" };
 	const struct jtext	 step = jtext_child(o, "multipleOf");
 	const struct jtext	 ref = jtext_child(o, "$ref");
-	const struct jtext	 target = follow_ref(root, ref);
+	const struct jtext	 target = fields_follow_ref(root, ref);
 
 	for (size_t i = 0; i < sizeof(arrays) / sizeof(arrays[0]); i++)
 		if (!is_of(o, arrays[i], JTEXT_ARRAY))
@@ -359,7 +358,7 @@ take_schema(struct batch *b, struct jtext given)
 	if (c.is_too_large || buf_put(&b->prompt.schema, o.at, o.len) != 0)
 		return cli_usage(b->cli, "--schema: it is too large or deep");
 	if (is_set(o, "$ref"))
-		o = follow_ref(o, jtext_child(o, "$ref"));
+		o = fields_follow_ref(o, jtext_child(o, "$ref"));
 	return add_fields(b, jtext_child(o, "properties"));
 }
 

@@ -89,6 +89,14 @@ has_failed(const char *cell)
 }
 
 static int
+check_calculated(struct row *r, const struct field *f)
+{
+	return strcmp(f->text, XLSX_UNCALCULATED) != 0 ? 0 : refuse(r, f,
+	    "the formula has no stored value; recalculate the workbook in a "
+	    "spreadsheet, and save it");
+}
+
+static int
 put_file(struct buf *out, const char *path)
 {
 	return buf_puts(out, "{\"$file\":") != 0 || put_string(out, path) != 0 ?
@@ -164,6 +172,8 @@ put_cell(struct batch *b, struct row *r, const struct field *f,
 		return refuse(r, f, "the cell is empty");
 	if (*s == '\0' && f->json.at == NULL)
 		return FILL_OMITTED;
+	if (check_calculated(r, f) != 0)
+		return PO_EINVAL;
 	note_use(r, f, FIELD_SENT);
 	if (fill_is_listed(b->text_columns, f->name))
 		return put_string(out, s);
@@ -247,7 +257,8 @@ fill_text(struct batch *b, struct row *r, const char *s, bool is_prompt,
 	size_t			 len;
 
 	for (; (name = fill_next_name(&s, &len)) != NULL; done = s) {
-		if ((f = need_field(r, name, len)) == NULL)
+		if ((f = need_field(r, name, len)) == NULL ||
+		    check_calculated(r, f) != 0)
 			return PO_EINVAL;
 		if (!is_prompt && f->text[0] == '\0' && is_required(f->name))
 			return refuse(r, f, "the cell is empty");
@@ -363,6 +374,22 @@ put_column(struct batch *b, struct row *r, const struct field *f,
 	    put_cell(b, r, f, member, out);
 }
 
+static int
+fill_from_template(struct batch *b, struct row *r, struct buf *out)
+{
+	const int	 rc = fill_template(b, r, jtext_of(&b->template), out);
+
+	if (rc != 0 || r->is_former)
+		return rc;
+	for (size_t i = 0; i < r->count; i++)
+		if (r->fields[i].use != FIELD_UNUSED &&
+		    r->fields[i].text[0] != '\0')
+			return 0;
+	(void)strlcpy(r->error, "every cell that the template uses is empty",
+	    sizeof(r->error));
+	return PO_EINVAL;
+}
+
 int
 fill_row(struct batch *b, struct row *r, struct buf *out)
 {
@@ -370,7 +397,7 @@ fill_row(struct batch *b, struct row *r, struct buf *out)
 
 	(void)strlcpy(r->error, "the input exceeds 16 MB", sizeof(r->error));
 	if (buf_left(&b->template) > 0)
-		return fill_template(b, r, jtext_of(&b->template), out);
+		return fill_from_template(b, r, out);
 	rc = buf_putc(out, '{');
 	for (size_t i = 0; rc >= 0 && i < r->count; i++) {
 		const struct field	*f = &r->fields[i];

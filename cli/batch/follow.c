@@ -116,6 +116,9 @@ advise(struct batch *b, const struct progress *p, bool has_answers,
 		(void)printf("next: answers.jsonl has the unusable responses; "
 		    "%s buys them again\n", b->prompt.text != NULL ?
 		    "--retry" : "--redo NAMES");
+	if (b->has_truncated && prompt_limit_name(b).at != NULL)
+		(void)puts("next: add a higher --max-tokens N for the "
+		    "truncated ones; it buys no other row");
 	if (p->failed + p->canceled > 0)
 		(void)puts("next: run this command with --retry to buy the "
 		    "failed rows again");
@@ -138,10 +141,10 @@ print_json(struct batch *b, const struct progress *p)
 	(void)printf("{\"job\":%s,\"rows\":%zu,\"succeeded\":%lld,"
 	    "\"failed\":%lld,\"canceled\":%lld,\"parked\":%lld,"
 	    "\"open\":%lld,\"not_copied\":%zu,\"unusable\":%lld,"
-	    "\"purged\":%zu", b->job, b->nrows,
+	    "\"purged\":%zu,\"misread\":%zu", b->job, b->nrows,
 	    (long long)p->done, (long long)p->failed,
 	    (long long)p->canceled, (long long)p->parked, (long long)p->open,
-	    b->unsaved, (long long)p->unusable, b->purged);
+	    b->unsaved, (long long)p->unusable, b->purged, b->misread);
 	if (b->limit > 0)
 		project(b);
 	(void)puts("}");
@@ -150,7 +153,7 @@ print_json(struct batch *b, const struct progress *p)
 /* Counting a large batch takes long, so it is done less often. */
 static int
 watch(struct batch *b, struct collector *c, const struct instance *real,
-    size_t *lines)
+    size_t *lines, char held[SUMMARY_MAX])
 {
 	struct cli	*cli = b->cli;
 	struct progress	 p;
@@ -171,8 +174,11 @@ watch(struct batch *b, struct collector *c, const struct instance *real,
 		if (progress_read(cli, b->job, &p) != 0)
 			return EXIT_CODE_FAILED;
 		/* Nobody else would release its kind, or mend its key. */
-		if (p.open == 0 || p.is_blocked ||
-		    (real != NULL && p.is_held && p.in_flight == 0))
+		if (real != NULL && p.is_held && p.in_flight == 0) {
+			(void)strlcpy(held, p.obstacle, SUMMARY_MAX);
+			return 0;
+		}
+		if (p.open == 0 || p.is_blocked)
 			return 0;
 		if (!cli->is_json && cli->is_tty) {
 			*lines = draw(b, &p, *lines);
@@ -193,14 +199,19 @@ follow_batch(struct batch *b, const struct instance *real)
 	struct cli		*cli = b->cli;
 	struct collector	*c = NULL;
 	struct progress		 p;
+	char			 held[SUMMARY_MAX] = "";
 	size_t			 lines = 0;
 	int			 rc = EXIT_CODE_FAILED;
 
 	wait_catch_signals();
-	if (collect_open(b, &c) != 0 || watch(b, c, real, &lines) != 0 ||
+	if (collect_open(b, &c) != 0 ||
+	    watch(b, c, real, &lines, held) != 0 ||
 	    (real != NULL && instance_hold(cli) != 0) ||
 	    collect_finish(c) != 0 || progress_read(cli, b->job, &p) != 0)
 		goto out;
+	/* The batch's own hold has replaced the one that stopped it. */
+	if (held[0] != '\0')
+		(void)strlcpy(p.obstacle, held, sizeof(p.obstacle));
 	if (cli->is_json) {
 		print_json(b, &p);
 	} else {

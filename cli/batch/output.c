@@ -25,6 +25,7 @@
 #include "common/server/fetch.h"
 
 #define MARKER		".payonce-batch"
+#define FORMAT		".payonce-format"	/* older releases wrote none */
 #define LISTING_PART	".results.part"
 
 enum { STAMP_MAX = 64 };
@@ -98,6 +99,8 @@ output_identify(struct batch *b, const char *dedupe)
 		len = snprintf(b->key, sizeof(b->key), "batch %s:%s", host,
 		    path);
 	b->is_resumed = saved != NULL && strcmp(saved, b->key) == 0;
+	(void)snprintf(path, sizeof(path), "%s/" FORMAT, b->out);
+	b->is_earlier = b->is_resumed && access(path, F_OK) != 0;
 	mem_free(saved);
 	return len < (int)sizeof(b->key) ? 0 : cli_usage(b->cli, "--dedupe, "
 	    "or else the path of --out, must be under 900 bytes");
@@ -113,8 +116,9 @@ output_create(struct batch *b)
 int
 output_mark(struct batch *b)
 {
-	return fd_replace_file(b->out, MARKER, b->key) != 0 ?
-	    output_fail(b) : 0;
+	return (!b->is_resumed &&
+	    fd_replace_file(b->out, FORMAT, "2\n") != 0) ||
+	    fd_replace_file(b->out, MARKER, b->key) != 0 ? output_fail(b) : 0;
 }
 
 /* NULL with errno.  One more byte is mapped, since mmap(2) refuses none. */

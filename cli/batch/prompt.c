@@ -2,6 +2,7 @@
  * prompt.c - builds a row's request from --prompt, as the provider file's
  * prompt { } says.
  */
+#include <fnmatch.h>
 #include <string.h>
 
 #include "cli/batch/batch.h"
@@ -22,6 +23,18 @@ struct binding {
 
 /* The parts of one request. */
 enum { PLAIN, TEXT, PARTS, SYSTEM, SCHEMA, PIECES };
+
+/* One request while it is built. */
+struct draft {
+	struct batch		*batch;
+	struct row		*row;
+	bool			 is_sent;	/* false: for the row's key */
+	struct jtext		 mode;		/* the rule for JSON */
+	const struct buf	*schema;
+	bool			 is_strict;
+	int			 documents;
+	struct buf		 pieces[PIECES];
+};
 
 int
 prompt_read(struct batch *b, const char *option, const char *word, char **ret)
@@ -49,10 +62,37 @@ prompt_read(struct batch *b, const char *option, const char *word, char **ret)
 	return to > *ret ? 0 : cli_usage(b->cli, "%s is empty", option);
 }
 
+/* The rules in "prompt" build a row's key, and "request" corrects them. */
 static struct jtext
 rule(const struct batch *b, const char *key)
 {
 	return jtext_child(jtext_child(jtext_of(&b->rules), "prompt"), key);
+}
+
+static struct jtext
+request_rule(const struct batch *b, const char *key)
+{
+	return jtext_child(jtext_child(jtext_of(&b->rules), "request"), key);
+}
+
+struct jtext
+prompt_limit_name(const struct batch *b)
+{
+	return request_rule(b, "max_tokens");
+}
+
+static void
+adapt_schema(struct batch *b)
+{
+	struct prompt	*p = &b->prompt;
+
+	if (buf_left(&p->schema) == 0 ||
+	    (jtext_is_empty(request_rule(b, "keywords")) &&
+	    jtext_is_empty(request_rule(b, "demands"))))
+		return;
+	if ((p->is_beyond = !dialect_adapt(jtext_of(&p->schema),
+	    jtext_child(jtext_of(&b->rules), "request"), &p->adapted)))
+		buf_reset(&p->adapted);
 }
 
 static int
@@ -83,7 +123,7 @@ prompt_load_rules(struct batch *b)
 
 	if (b->kind == NULL)
 		return 0;
-	if ((res = db_query(b->cli, "SELECT provider, c.rules FROM "
+	if ((res = db_query(b->cli, "SELECT provider, k.model, c.rules FROM "
 	    "payonce.kind k LEFT JOIN payonce.provider_chat c USING (provider) "
 	    "WHERE k.kind = $1", 1, &b->kind)) == NULL)
 		return EXIT_CODE_FAILED;
@@ -101,11 +141,15 @@ prompt_load_rules(struct batch *b)
 	else if (conf != NULL && (provider = db_text(res, 0, "provider")) &&
 	    (own = conf_find_provider(conf, provider)) != NULL)
 		rc = chat_put_rules(own->provider, own->desc, &b->rules);
+	if (db_text(res, 0, "model") != NULL &&
+	    (b->prompt.model = mem_strdup(db_text(res, 0, "model"))) == NULL)
+		rc = PO_ENOMEM;
 	PQclear(res);
 	if (rc != 0) {
 		cli_fail(b->cli, NULL, "out of memory");
 		return EXIT_CODE_FAILED;
 	}
+	adapt_schema(b);
 	return b->prompt.text != NULL ? check_rules(b) : 0;
 }
 
@@ -138,12 +182,12 @@ expand(struct jtext v, const struct binding *bindings, struct buf *out)
 
 /* PO_ENOENT: the provider file does not have this key. */
 static int
-put_rule(const struct batch *b, const char *key,
-    const struct binding *bindings, struct buf *out)
+put_template(struct jtext template, const struct binding *bindings,
+    struct buf *out)
 {
 	char	*text = NULL;
-	int	 rc = rule(b, key).at == NULL ? PO_ENOENT :
-		    jtext_dup_text(rule(b, key), &text);
+	int	 rc = template.at == NULL ? PO_ENOENT :
+		    jtext_dup_text(template, &text);
 
 	if (rc == 0)
 		rc = expand((struct jtext){ text, strlen(text) }, bindings,
@@ -153,13 +197,25 @@ put_rule(const struct batch *b, const char *key,
 }
 
 static int
-put_attachment(struct batch *b, struct row *r, const struct field *f,
-    struct buf *out)
+put_rule(const struct draft *q, const char *key,
+    const struct binding *bindings, struct buf *out)
 {
+	const struct jtext	 sent = request_rule(q->batch, key);
+
+	return put_template(q->is_sent && sent.at != NULL ? sent :
+	    rule(q->batch, key), bindings, out);
+}
+
+static int
+put_attachment(struct draft *q, const struct field *f, struct buf *out)
+{
+	struct batch	*b = q->batch;
+	struct row	*r = q->row;
 	const char	*path = f->text + (f->text[0] == '@');
 	const bool	 is_link = strstr(path, "://") != NULL;
 	const char	*type = is_link ? "image/" :
 			    attach_type(&b->attachments, path);
+	char		 title[32] = "\"document\"";
 	char		 types[2][160], *file = NULL, *base64 = NULL;
 	struct buf	 name;
 	int		 rc = PO_ENOMEM;
@@ -170,19 +226,22 @@ put_attachment(struct batch *b, struct row *r, const struct field *f,
 	}
 	(void)snprintf(types[0], sizeof(types[0]), "\"%s\"", type);
 	(void)snprintf(types[1], sizeof(types[1]), "\"%s\"", basename(type));
+	if (strcmp(type, "application/pdf") == 0 && ++q->documents > 1)
+		(void)snprintf(title, sizeof(title), "\"document %d\"",
+		    q->documents);
 	buf_init(&name, INPUT_BYTES_MAX);
 	if (text_put_json(&name, path, strlen(path)) == 0 &&
 	    (file = mem_printf("{\"$file\":%s,\"as\":\"file\"}",
 	    buf_text(&name))) != NULL &&
 	    (base64 = mem_printf("{\"$file\":%s,\"as\":\"base64\"}",
 	    buf_text(&name))) != NULL && fill_prefix(out, NULL) == 0)
-		rc = put_rule(b, is_link ? "link" :
+		rc = put_rule(q, is_link ? "link" :
 		    strncmp(type, "image/", 6) == 0 ? "image" :
 		    strcmp(type, "application/pdf") == 0 ? "document" : "",
 		    (const struct binding[]){ { "{url}", buf_text(&name) },
 		    { "{file}", file }, { "{base64}", base64 },
 		    { "{type}", types[0] }, { "{subtype}", types[1] },
-		    { NULL, NULL } }, out);
+		    { "{name}", title }, { NULL, NULL } }, out);
 	if (rc == PO_ENOENT)
 		(void)snprintf(r->error, sizeof(r->error), "%.80s \"%.200s\": "
 		    "--prompt cannot attach %s for the kind %s", f->name, path,
@@ -201,25 +260,30 @@ quote(struct buf *pieces, struct buf *out)
 	    buf_left(&pieces[PLAIN]));
 }
 
+static bool
+uses(struct jtext template, const char *placeholder)
+{
+	return template.at != NULL && memmem(template.at, template.len,
+	    placeholder, strlen(placeholder)) != NULL;
+}
+
 /* A provider whose JSON mode takes no schema is told it in the text. */
 static int
-put_system(struct batch *b, struct row *r, struct buf *pieces)
+put_system(struct draft *q)
 {
-	const struct prompt	*p = &b->prompt;
-	const struct jtext	 mode = rule(b, "schema");
-	struct buf		*plain = &pieces[PLAIN];
+	const struct prompt	*p = &q->batch->prompt;
+	struct buf		*pieces = q->pieces, *plain = &pieces[PLAIN];
 	int			 rc = 0;
 
 	if (p->system != NULL)
-		rc = fill_prompt(b, r, p->system, plain);
-	if (rc == 0 && buf_left(&p->closed) > 0 &&
-	    memmem(mode.at, mode.len, "{schema}", 8) == NULL)
+		rc = fill_prompt(q->batch, q->row, p->system, plain);
+	if (rc == 0 && buf_left(&p->closed) > 0 && !uses(q->mode, "{schema}"))
 		rc = buf_printf(plain, "%sAnswer with JSON that matches this "
 		    "schema: %s", buf_left(plain) > 0 ? "\n\n" : "",
 		    buf_text(&p->closed));
 	if (rc == 0 && buf_left(plain) > 0 &&
 	    (rc = quote(pieces, &pieces[TEXT])) == 0)
-		rc = put_rule(b, "system", (const struct binding[]){
+		rc = put_rule(q, "system", (const struct binding[]){
 		    { "{text}", buf_text(&pieces[TEXT]) }, { NULL, NULL } },
 		    &pieces[SYSTEM]);
 	buf_reset(plain);
@@ -228,9 +292,11 @@ put_system(struct batch *b, struct row *r, struct buf *pieces)
 
 /* Returns the number of attachments, or a negative code. */
 static int
-put_parts(struct batch *b, struct row *r, struct buf *pieces)
+put_parts(struct draft *q)
 {
-	struct buf	*parts = &pieces[PARTS];
+	struct batch	*b = q->batch;
+	struct row	*r = q->row;
+	struct buf	*pieces = q->pieces, *parts = &pieces[PARTS];
 	int		 rc = buf_putc(parts, '['), files = 0;
 	bool		 has_cell = false;
 
@@ -239,7 +305,7 @@ put_parts(struct batch *b, struct row *r, struct buf *pieces)
 		rc = quote(pieces, &pieces[TEXT]);
 	if (rc == 0 && buf_left(&pieces[PLAIN]) > 0 &&
 	    rule(b, "text").at != NULL)
-		rc = put_rule(b, "text", (const struct binding[]){
+		rc = put_rule(q, "text", (const struct binding[]){
 		    { "{text}", buf_text(&pieces[TEXT]) }, { NULL, NULL } },
 		    parts);
 	fill_mark_attachments(b, r);
@@ -248,7 +314,7 @@ put_parts(struct batch *b, struct row *r, struct buf *pieces)
 
 		has_cell |= f->use != FIELD_UNUSED && f->text[0] != '\0';
 		if (f->use == FIELD_ATTACHED && ++files > 0)
-			rc = put_attachment(b, r, f, parts);
+			rc = put_attachment(q, f, parts);
 	}
 	if (rc == 0 && (!has_cell ||
 	    (files == 0 && buf_left(&pieces[PLAIN]) == 0))) {
@@ -261,26 +327,76 @@ put_parts(struct batch *b, struct row *r, struct buf *pieces)
 	return rc != 0 || (rc = buf_putc(parts, ']')) != 0 ? rc : files;
 }
 
-int
-prompt_fill(struct batch *b, struct row *r, struct buf *out)
+static bool
+takes_schema(const struct batch *b, struct jtext keyed)
 {
-	const struct prompt	*p = &b->prompt;
-	struct buf		 pieces[PIECES];
-	int			 rc, files = 0;
+	const struct jtext	 own = jtext_child(keyed, "model");
+	const struct jtext	 patterns = request_rule(b, "schema_models");
+	struct jtext_iter	 it;
+	struct jtext		 v;
+	const char		*model = b->model != NULL ? b->model :
+				    b->prompt.model;
+	char			*text = NULL, *pattern;
+	bool			 is_listed = false;
 
-	(void)strlcpy(r->error, "the input exceeds 16 MB", sizeof(r->error));
+	if (jtext_is_empty(patterns))
+		return true;
+	if (!jtext_is_empty(own) && jtext_dup_text(own, &text) == 0)
+		model = text;
+	jtext_iter_init(&it, patterns);
+	while (model != NULL && !is_listed && jtext_iter_next(&it, NULL, &v) &&
+	    jtext_dup_text(v, &pattern) == 0) {
+		is_listed = fnmatch(pattern, model, 0) == 0;
+		mem_free(pattern);
+	}
+	mem_free(text);
+	return is_listed;
+}
+
+/* An API with a lax mode still takes an object that it cannot enforce. */
+static void
+choose_mode(struct draft *q, struct jtext keyed)
+{
+	const struct prompt	*p = &q->batch->prompt;
+
+	if (buf_left(&p->schema) == 0)
+		return;
+	if (!takes_schema(q->batch, keyed) || (p->is_beyond &&
+	    !(uses(q->mode, "{strict}") && jtext_is(jtext_child(
+	    jtext_of(&p->schema), "type"), "object")))) {
+		q->mode = request_rule(q->batch, "other_schema");
+	} else if (p->is_beyond) {
+		q->is_strict = false;
+	} else if (buf_left(&p->adapted) > 0) {
+		q->schema = &p->adapted;
+		q->is_strict = true;
+	}
+}
+
+int
+prompt_fill(struct batch *b, struct row *r, const struct jtext *keyed,
+    struct buf *out)
+{
+	struct draft	 q = { .batch = b, .row = r, .is_sent = keyed != NULL,
+			    .mode = rule(b, "schema"),
+			    .schema = &b->prompt.closed,
+			    .is_strict = b->prompt.is_strict };
+	struct buf	*pieces = q.pieces;
+	int		 rc, files = 0;
+
 	for (int i = 0; i < PIECES; i++)
 		buf_init(&pieces[i], INPUT_BYTES_MAX);
-	if ((rc = put_system(b, r, pieces)) == 0 &&
-	    (files = put_parts(b, r, pieces)) < 0)
+	if (keyed != NULL)
+		choose_mode(&q, *keyed);
+	if ((rc = put_system(&q)) == 0 && (files = put_parts(&q)) < 0)
 		rc = files;
-	if (rc == 0 && buf_left(&p->closed) > 0)
-		rc = put_rule(b, "schema", (const struct binding[]){
-		    { "{schema}", buf_text(&p->closed) },
-		    { "{strict}", p->is_strict ? "true" : "false" },
+	if (rc == 0 && buf_left(q.schema) > 0 && q.mode.at != NULL)
+		rc = put_template(q.mode, (const struct binding[]){
+		    { "{schema}", buf_text(q.schema) },
+		    { "{strict}", q.is_strict ? "true" : "false" },
 		    { NULL, NULL } }, &pieces[SCHEMA]);
 	if (rc == 0)
-		rc = put_rule(b, "body", (const struct binding[]){
+		rc = put_rule(&q, "body", (const struct binding[]){
 		    { "{text}", buf_text(&pieces[TEXT]) },
 		    { "{parts}", buf_text(&pieces[PARTS]) },
 		    { "{content}", buf_text(&pieces[files ? PARTS : TEXT]) },
@@ -299,6 +415,8 @@ prompt_done(struct prompt *p)
 	mem_free(p->system);
 	buf_done(&p->schema);
 	buf_done(&p->closed);
+	buf_done(&p->adapted);
+	mem_free(p->model);
 	while (p->nfields > 0)
 		mem_free(p->fields[--p->nfields]);
 }

@@ -15,31 +15,21 @@
 #include "cli/batch/batch.h"
 #include "common/err.h"
 #include "common/mem.h"
-#include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "common/text.h"
 #include "common/sheet/sheet.h"
 
 enum { ERRORS_MAX = 50, ROWS_MAX = 1000000 };
-
-#define FNV_PRIME	UINT64_C(0x100000001b3)
+enum { ROW_FORMAT = 2 };	/* see payonce.batch_task */
 
 struct reader {
 	struct batch	*batch;
 	struct row	 row;
 	struct jtext	 body;		/* of a request file's envelope */
 	struct check	*check;
-	struct buf	 filled, input, quoted;
+	struct buf	 keyed, sent, quoted;
 	struct buf	 actor;		/* as JSON */
-	void		*seen;		/* tsearch(3) */
 	size_t		 errors;
-};
-
-/* A file name, or the hash of an unnamed row. */
-struct seen {
-	size_t	line;
-	size_t	count;
-	char	key[];
 };
 
 static bool __attribute__((format(printf, 2, 3)))
@@ -59,99 +49,29 @@ complain(struct reader *r, const char *fmt, ...)
 	return false;
 }
 
-/* Case is ignored because many file systems ignore it. */
-static int
-compare_seen(const void *a, const void *b)
-{
-	return strcasecmp(((const struct seen *)a)->key,
-	    ((const struct seen *)b)->key);
-}
-
-static const struct seen *
-count_key(struct reader *r, const char *key)
-{
-	struct seen	*s = mem_alloc(sizeof(*s) + strlen(key) + 1);
-	struct seen	**node = NULL;
-
-	if (s != NULL) {
-		memcpy(s->key, key, strlen(key));
-		s->line = r->row.line;
-		node = tsearch(s, &r->seen, compare_seen);
-	}
-	if (node == NULL || *node != s)
-		mem_free(s);
-	if (node == NULL) {
-		(void)complain(r, "out of memory");
-		return NULL;
-	}
-	(*node)->count++;
-	return *node;
-}
-
-/* Like jsonb, this ignores the order of members and how a value is spelled. */
-static uint64_t
-hash_value(struct jtext v, uint64_t seed, struct buf *scratch)
-{
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
-	uint64_t		 h = (seed ^ jtext_type(v)) * FNV_PRIME, n = 0;
-	char			 number[SHEET_NUMBER_MAX];
-	const char		*s;
-
-	if (jtext_type(v) == JTEXT_OBJECT || jtext_type(v) == JTEXT_ARRAY) {
-		jtext_iter_init(&it, v);
-		for (seed = h; jtext_iter_next(&it, &key, &value); n++)
-			h += hash_value(value, it.is_object ? hash_value(key,
-			    seed, scratch) : (seed + n) * FNV_PRIME, scratch);
-		return h;
-	}
-	buf_reset(scratch);
-	(void)jtext_put_text(v, scratch);	/* it has held the whole row */
-	s = buf_text(scratch);
-	if (jtext_type(v) == JTEXT_NUMBER && strpbrk(s, "eE") != NULL &&
-	    num_decimal_mul(s, "1", number, sizeof(number)) == 0)
-		s = number;
-	for (; *s != '\0'; s++)
-		h = (h ^ (unsigned char)*s) * FNV_PRIME;
-	h = (h ^ h >> 29) * FNV_PRIME;
-	return h ^ h >> 32;
-}
-
 /* Makes the row's name safe as a file name, without its extension. */
 static bool
 name_row(struct reader *r, char name[ROW_NAME_MAX + 1])
 {
-	const char		*column = r->batch->name_column;
-	const char		*wanted = column != NULL ? column :
-				    r->body.at != NULL ? "custom_id" : "name";
-	/* A sheet of text often has a column of people's names. */
-	const bool		 is_lax = column == NULL &&
-				    r->batch->prompt.text != NULL;
-	const struct seen	*s;
+	struct batch	*b = r->batch;
+	const bool	 is_lax = b->name_column == NULL &&
+			    b->prompt.text != NULL;
+	struct seen	*s;
 
-	r->row.name = fill_field(&r->row, wanted, strlen(wanted));
-	if (is_lax && r->row.name != NULL && (r->row.name->text[0] == '\0' ||
-	    strlen(r->row.name->text) > ROW_NAME_MAX - 20))
-		r->row.name = NULL;
-	if (r->row.name == NULL && column != NULL)
-		return complain(r, "there is no \"%s\"", column);
+	key_find_name(b, &r->row, r->body.at != NULL ? "custom_id" : "name");
+	if (r->row.name == NULL && b->name_column != NULL)
+		return complain(r, "there is no \"%s\"", b->name_column);
 	if (r->row.name == NULL)
-		(void)snprintf(name, ROW_NAME_MAX, "%zu", r->batch->nrows);
-	else if (strlcpy(name, r->row.name->text, ROW_NAME_MAX + 1) >
-	    ROW_NAME_MAX || name[0] == '\0')
+		(void)snprintf(name, ROW_NAME_MAX, "%zu", b->nrows);
+	else if (strlen(r->row.name->text) > ROW_NAME_MAX ||
+	    r->row.name->text[0] == '\0')
 		return complain(r, "the name must have 1 to %d bytes",
 		    ROW_NAME_MAX);
-	for (char *p = name; *p != '\0'; p++)
-		if (iscntrl((unsigned char)*p) || strchr("/\\:*?\"<>|~", *p) ||
-		    (p == name && (*p == '.' || *p == '-')))
-			*p = '_';
-	if (attach_is_media_path(name))
-		*strrchr(name, '.') = '\0';
-	if (strcasecmp(name, "results") == 0)
-		(void)strlcat(name, "_", ROW_NAME_MAX);
-	if ((s = count_key(r, name)) == NULL)
-		return false;
-	if (s->count > 1 && is_lax)
+	else
+		key_put_name(r->row.name->text, name);
+	if ((s = key_see(b, name, r->row.line)) == NULL)
+		return complain(r, "out of memory");
+	if (++s->count > 1 && is_lax)
 		(void)snprintf(name + strlen(name), 20, " (line %zu)",
 		    r->row.line);
 	return s->count == 1 || is_lax || complain(r, "the name \"%s\" is "
@@ -180,7 +100,7 @@ keep_cells(struct reader *r)
 {
 	struct batch	*b = r->batch;
 	struct slot	*slots = b->slots;
-	struct buf	*cell = &r->filled;
+	struct buf	*cell = &b->filled;
 
 	/* It doubles at each power of two. */
 	if ((b->nrows & (b->nrows - 1)) == 0 && (slots = mem_grow(slots,
@@ -210,26 +130,6 @@ keep_cells(struct reader *r)
 	return fputs("]\n", b->cells) != EOF;
 }
 
-static int
-build_input(struct reader *r)
-{
-	struct batch	*b = r->batch;
-	int		 rc;
-
-	(void)strlcpy(r->row.error, "the input exceeds 16 MB",
-	    sizeof(r->row.error));
-	for (size_t i = 0; i < r->row.count; i++)
-		r->row.fields[i].use = FIELD_UNUSED;
-	buf_reset(&r->filled);
-	if (r->body.at != NULL)
-		rc = buf_put(&r->filled, r->body.at, r->body.len);
-	else if (b->prompt.text != NULL)
-		rc = prompt_fill(b, &r->row, &r->filled);
-	else
-		rc = fill_row(b, &r->row, &r->filled);
-	return rc != 0 ? rc : settings_apply(b, &r->row, &r->filled);
-}
-
 /* The members by which --limit, --redo and --retry reach batch_add(). */
 static void
 put_orders(struct reader *r, const char *name)
@@ -245,14 +145,52 @@ put_orders(struct reader *r, const char *name)
 		    "retry" : "retry_failed", buf_text(&r->actor));
 }
 
+static void
+put_input(const struct batch *b, const char *member, const struct buf *input)
+{
+	const struct jtext	 value = b->has_steps ?
+				    jtext_child(jtext_of(input), "steps") :
+				    jtext_of(input);
+
+	(void)fprintf(b->rows, ",\"%s\":%.*s", member, (int)value.len,
+	    value.at);
+}
+
+static bool
+put_row(struct reader *r, const char *name, const struct buf *sent)
+{
+	struct batch	*b = r->batch;
+	const bool	 is_named = r->row.name != NULL &&
+			    b->prompt.text == NULL;
+	const uint64_t	 hash = key_hash(b, jtext_of(&r->keyed));
+
+	buf_reset(&r->quoted);
+	if (text_put_json(&r->quoted, name, strlen(name)) != 0 ||
+	    buf_puts(&r->quoted, ",\"identity\":") != 0 ||
+	    (is_named ? text_put_json(&r->quoted, name, strlen(name)) :
+	    key_put_number(b, hash, 0, &r->quoted)) != 0)
+		return complain(r, "out of memory");
+	b->slots[b->nrows - 1].print = key_print(hash, is_named ? name : "");
+	if (b->first_input == NULL)
+		b->first_input = term_brief(buf_text(sent), 400);
+	put_orders(r, name);
+	(void)fprintf(b->rows, "\"format\":%d,\"line\":%zu,\"name\":%s",
+	    ROW_FORMAT, r->row.line, buf_text(&r->quoted));
+	put_input(b, b->has_steps ? "steps" : "input", sent);
+	if (strcmp(buf_text(sent), buf_text(&r->keyed)) != 0)
+		put_input(b, "keyed", &r->keyed);
+	(void)fputs("}\n", b->rows);
+	return true;
+}
+
 static bool
 take_row(struct reader *r)
 {
-	struct batch		*b = r->batch;
-	const struct seen	*s;
-	struct jtext		 value;
-	char			 name[ROW_NAME_MAX + 1], unnamed[32];
-	bool			 is_named;
+	struct batch	*b = r->batch;
+	const bool	 may_differ = b->prompt.text != NULL ||
+			    buf_left(&b->token_limit) > 0;
+	struct jtext	 keyed;
+	char		 name[ROW_NAME_MAX + 1];
 
 	if (++b->nrows > ROWS_MAX) {
 		r->errors = ERRORS_MAX;
@@ -262,39 +200,16 @@ take_row(struct reader *r)
 		r->errors = ERRORS_MAX;
 		return complain(r, "%s", strerror(errno));
 	}
-	buf_reset(&r->input);
-	buf_reset(&r->quoted);
+	check_total(r->check, &r->row);
 	if (!name_row(r, name))
 		return false;
-	if (build_input(r) != 0)
+	if (key_build(b, &r->row, r->body, NULL, &r->keyed) != 0)
 		return complain(r, "%s", r->row.error);
 	check_columns(r->check, &r->row);
-	if (attach_rewrite(&b->attachments, jtext_of(&r->filled),
-	    &r->input) != 0)
-		return complain(r, "%s", b->attachments.error);
-	if (text_put_json(&r->quoted, name, strlen(name)) != 0)
-		return complain(r, "out of memory");
-	value = jtext_of(&r->input);
-	is_named = r->row.name != NULL && b->prompt.text == NULL;
-	if (!is_named) {
-		/* Its identity is "the nth row with this content". */
-		(void)snprintf(unnamed, sizeof(unnamed), "/%llx",
-		    (unsigned long long)hash_value(value, 1, &r->filled));
-		if ((s = count_key(r, unnamed)) == NULL)
-			return false;
-		(void)snprintf(unnamed, sizeof(unnamed), "\"/%zu\"", s->count);
-	}
-	if (b->first_input == NULL)
-		b->first_input = term_brief(buf_text(&r->input), 400);
-	if (b->has_steps)
-		value = jtext_child(value, "steps");
-	(void)putc('{', b->rows);
-	put_orders(r, name);
-	(void)fprintf(b->rows, "\"line\":%zu,\"name\":%s,\"identity\":%s,"
-	    "\"%s\":%.*s}\n", r->row.line, buf_text(&r->quoted),
-	    is_named ? buf_text(&r->quoted) : unnamed,
-	    b->has_steps ? "steps" : "input", (int)value.len, value.at);
-	return true;
+	keyed = jtext_of(&r->keyed);
+	if (may_differ && key_build(b, &r->row, r->body, &keyed, &r->sent) != 0)
+		return complain(r, "%s", r->row.error);
+	return put_row(r, name, may_differ ? &r->sent : &r->keyed);
 }
 
 static void
@@ -360,22 +275,28 @@ take_header(struct reader *r, const struct sheet *s)
 	return r->errors == 0;
 }
 
-static void
-read_sheet(struct reader *r, FILE *file)
+int
+rows_open_sheet(const struct batch *b, struct sheet *s, FILE *file)
 {
-	const char	*hints[] = { "name", "prompt", r->batch->name_column,
-			    NULL };
-	const char	*prompt = r->batch->prompt.text, *name;
+	const char	*hints[] = { "name", "prompt", b->name_column, NULL };
+	const char	*prompt = b->prompt.text, *name;
 	char		 used[ROW_NAME_MAX];
-	struct sheet	 s;
 	size_t		 len;
-	int		 rc;
 
 	if (prompt != NULL && (name = fill_next_name(&prompt, &len)) != NULL) {
 		(void)snprintf(used, sizeof(used), "%.*s", (int)len, name);
 		hints[0] = hints[1] = used;
 	}
-	rc = sheet_open_file(&s, file, hints);
+	return b->workbook != NULL ? sheet_open_grid(s, file, hints) :
+	    sheet_open_file(s, file, hints);
+}
+
+static void
+read_sheet(struct reader *r, FILE *file)
+{
+	struct sheet	 s;
+	int		 rc = rows_open_sheet(r->batch, &s, file);
+
 	if (rc == 0 && take_header(r, &s))
 		rc = sheet_next(&s);
 	while (rc != 0 && r->errors < ERRORS_MAX) {
@@ -386,8 +307,7 @@ read_sheet(struct reader *r, FILE *file)
 		} else {
 			r->row.line = s.line;
 			for (size_t i = 0; i < s.ncolumns; i++)
-				r->row.fields[i].text = r->batch->is_workbook ?
-				    workbook_cell(s.cells[i]) : s.cells[i];
+				r->row.fields[i].text = s.cells[i];
 			(void)take_row(r);
 		}
 		rc = rc == 1 || rc == PO_ERANGE ? sheet_next(&s) : 0;
@@ -509,15 +429,17 @@ rows_read(struct batch *b)
 		(void)fclose(file);
 		return EXIT_CODE_FAILED;
 	}
+	(void)fseek(file, 0, SEEK_SET);
 	do {
 		first = getc(file);
 	} while (isspace(first));
 	(void)fseek(file, 0, SEEK_SET);
-	buf_init(&r.filled, INPUT_BYTES_MAX);
-	buf_init(&r.input, INPUT_BYTES_MAX);
-	buf_init(&r.quoted, 8 * ROW_NAME_MAX);
-	if (first == '{' || first == '[' || first == '`' ||
-	    strcasestr(basename(b->path), ".json") != NULL)
+	buf_init(&b->filled, INPUT_BYTES_MAX);
+	buf_init(&r.keyed, INPUT_BYTES_MAX);
+	buf_init(&r.sent, INPUT_BYTES_MAX);
+	buf_init(&r.quoted, 16 * ROW_NAME_MAX);
+	if (b->workbook == NULL && (first == '{' || first == '[' ||
+	    first == '`' || strcasestr(basename(b->path), ".json") != NULL))
 		read_json_lines(&r, file);
 	else
 		read_sheet(&r, file);
@@ -530,17 +452,36 @@ rows_read(struct batch *b)
 		cli_fail(b->cli, "correct the file and run the command again",
 		    "%snothing was bought", r.errors >= ERRORS_MAX ?
 		    "the remaining rows were not checked; " : "");
-	tdestroy(r.seen, mem_free);
-	buf_done(&r.filled);
-	buf_done(&r.input);
+	buf_done(&r.keyed);
+	buf_done(&r.sent);
 	buf_done(&r.quoted);
 	buf_done(&r.actor);
 	return r.errors == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
+static int
+compare_line(const void *line, const void *slot)
+{
+	const int64_t	 d = *(const int64_t *)line -
+			    ((const struct slot *)slot)->line;
+
+	return (d > 0) - (d < 0);
+}
+
+struct slot *
+rows_find(const struct batch *b, int64_t line)
+{
+	return bsearch(&line, b->slots, b->nrows, sizeof(*b->slots),
+	    compare_line);
+}
+
 void
 rows_done(struct batch *b)
 {
+	tdestroy(b->seen, mem_free);
+	buf_done(&b->filled);
+	if (b->workbook != NULL)
+		(void)fclose(b->workbook);
 	if (b->rows != NULL)
 		(void)fclose(b->rows);
 	if (b->cells != NULL)

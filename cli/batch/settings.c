@@ -6,6 +6,7 @@
 #include "cli/batch/batch.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/process/exitcodes.h"
 #include "common/text.h"
 
 /* "a.b=1" becomes {"a":{"b":1}}.  A value that is not JSON is a string. */
@@ -32,11 +33,9 @@ put_setting(struct buf *out, const char *name, const char *value)
 	return rc != 0 ? rc : buf_putc(out, '}');
 }
 
-int
-settings_parse(struct batch *b, const char *const *words)
+static int
+parse(struct batch *b, const char *const *words, struct buf *out)
 {
-	struct buf	*out = &b->settings;
-
 	for (; *words != NULL; words++) {
 		const char	*equals = strchr(*words, '=');
 
@@ -48,6 +47,29 @@ settings_parse(struct batch *b, const char *const *words)
 			    "NAME=VALUE, with a word or valid JSON", *words);
 	}
 	return 0;
+}
+
+int
+settings_parse(struct batch *b, const char *const *words)
+{
+	return parse(b, words, &b->settings);
+}
+
+int
+settings_limit(struct batch *b, int64_t tokens)
+{
+	const struct jtext	 name = prompt_limit_name(b);
+	char			 word[160];
+
+	if (name.at == NULL) {
+		cli_fail(b->cli, "name the API's own member with --set", "the "
+		    "kind does not take --max-tokens: its provider file has no "
+		    "prompt.max_tokens");
+		return EXIT_CODE_FAILED;
+	}
+	(void)snprintf(word, sizeof(word), "%.*s=%lld", name.len > 100 ? 100 :
+	    (int)name.len - 2, name.at + 1, (long long)tokens);
+	return parse(b, (const char *[]){ word, NULL }, &b->token_limit);
 }
 
 static int	merge(struct jtext base, struct jtext over, struct buf *out);
@@ -91,18 +113,19 @@ merge(struct jtext base, struct jtext over, struct buf *out)
 }
 
 int
-settings_apply(struct batch *b, struct row *r, struct buf *input)
+settings_apply(struct batch *b, const struct buf *settings, struct row *r,
+    struct buf *input)
 {
 	struct jtext_iter	 it;
 	struct jtext		 setting;
 	struct buf		 filled, merged, swap;
 	int			 rc = 0;
 
-	if (buf_left(&b->settings) == 0)
+	if (buf_left(settings) == 0)
 		return 0;
 	buf_init(&filled, INPUT_BYTES_MAX);
 	buf_init(&merged, INPUT_BYTES_MAX);
-	jtext_iter_init(&it, jtext_of(&b->settings));
+	jtext_iter_init(&it, jtext_of(settings));
 	while (rc == 0 && jtext_iter_next(&it, NULL, &setting)) {
 		buf_reset(&filled);
 		buf_reset(&merged);

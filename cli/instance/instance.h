@@ -43,6 +43,7 @@ struct instance {
 	const char	*concurrency;
 	const char	*estimate;	/* of one task */
 	bool		 asks_nothing;
+	bool		 wants_text;	/* as the default model's output */
 	/* instance_join() sets the rest. */
 	enum instance_role role;
 	bool		 is_joined;

@@ -5,7 +5,7 @@
  * socket its length comes first.  A command sends
  *
  *   version, role     always; a request without a role leaves
- *   provider, model, concurrency, estimate     its options
+ *   provider, model, concurrency, estimate, wants     its options
  *   key, settings, decision     the texts of its files and of its answer
  *   vendor            for each key: name, key and base URL, separated by 0x1f
  *   env               for each variable of its environment

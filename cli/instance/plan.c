@@ -20,6 +20,7 @@
 #include "common/process/exitcodes.h"
 #include "common/server/service.h"
 #include "common/text.h"
+#include "provider/chat.h"
 
 /* A run is as parallel as its program.  Workers start on demand. */
 enum { RUNS_CONCURRENCY = 256, CONF_MAX = 1 << 20 };
@@ -74,6 +75,9 @@ put_kind(const struct plan *p, const char *name, struct buf *text)
 	    p->conf, name)->provider) == 0)
 		e.concurrency = RUNS_CONCURRENCY;
 	(void)snprintf(usual, sizeof(usual), "%d", e.concurrency);
+	if (model == NULL && is_named && message_get(&p->request, "wants"))
+		model = provider_text_model(conf_find_provider(p->conf,
+		    name)->provider);
 	if (model == NULL && e.has_model)
 		model = e.model;
 	if (model == NULL && is_named && p->is_batch) {

@@ -38,10 +38,18 @@ BEGIN
 END $$;
 
 -- NULL if the text is not JSON.  A Markdown code fence around it is ignored.
+-- jsonb cannot store NUL or half of a surrogate pair, so those become U+FFFD.
 CREATE OR REPLACE FUNCTION payonce.parse_json(p_text text) RETURNS jsonb
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
 	p_text := btrim(p_text, E' \t\r\n');
+	IF p_text ~* '\\u(0000|d[89a-f])' THEN
+		-- With no escaped backslash left, each one begins an escape.
+		p_text := replace(replace(p_text, '\\', '\u005c'), '\u0000', '\ufffd');
+		p_text := regexp_replace(regexp_replace(p_text,
+		    '\\ud[89ab]..(?!\\ud[c-f])', '\\ufffd', 'gi'),
+		    '(?<!\\ud[89ab]..)\\ud[c-f]..', '\\ufffd', 'gi');
+	END IF;
 	RETURN CASE WHEN p_text LIKE '```%```'
 	    THEN regexp_replace(left(p_text, -3), '^```[A-Za-z]*', '')
 	    ELSE p_text END::jsonb;
@@ -74,8 +82,11 @@ BEGIN
 		v := jsonb_build_array(p_result->'output') || coalesce(v, '[]');
 	END IF;
 	text := coalesce(text, payonce.text_at(v, p_rules->'text'));
-	IF starts_with(ltrim(text, E' \n'), p_rules->>'thought_start') THEN
-		v_end := strpos(text, p_rules->>'thought_end');
+	v_end := strpos(text, p_rules->>'thought_end');
+	-- Many chat templates put the opening tag into the prompt.
+	IF starts_with(ltrim(text, E' \r\n'), p_rules->>'thought_start') OR (v_end > 0
+	    AND strpos(left(text, v_end), p_rules->>'thought_start') = 0
+	    AND payonce.parse_json(text) IS NULL) THEN
 		text := CASE WHEN v_end > 0 THEN ltrim(substr(text,
 		    v_end + length(p_rules->>'thought_end')), E' \r\n') END;
 	END IF;
@@ -143,6 +154,9 @@ BEGIN
 	    WHEN v <> s->'const' THEN 'const'
 	    WHEN v_size < s->('min' || v_unit) THEN 'min' || v_unit
 	    WHEN v_size > s->('max' || v_unit) THEN 'max' || v_unit
+	    WHEN v_type = 'array' THEN CASE WHEN s->'uniqueItems' = 'true'
+		AND v_size > (SELECT to_jsonb(count(DISTINCT e))
+		    FROM jsonb_array_elements(v) e) THEN 'uniqueItems' END
 	    WHEN v_type = 'string' THEN CASE
 		WHEN s ? 'pattern'
 		AND NOT payonce.matches_regex(v #>> '{}', s->>'pattern')
@@ -217,6 +231,115 @@ BEGIN
 	RETURN v_fault;
 END $$;
 
+-- lower() by Unicode's rules where the server has them, whatever the locale.
+CREATE OR REPLACE FUNCTION payonce.fold_case(p_text text) RETURNS text
+LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+	v	text := btrim(p_text, E' \t\r\n');
+BEGIN
+	IF octet_length(v) > length(v) THEN
+		EXECUTE 'SELECT lower($1 COLLATE "und-x-icu")' INTO v USING v;
+	END IF;
+	RETURN lower(v COLLATE "C");
+EXCEPTION WHEN undefined_object OR feature_not_supported THEN
+	RETURN lower(v);
+END $$;
+
+-- The value with each string that differs from exactly one of its choices only in
+-- letter case spelled as that choice.
+CREATE OR REPLACE FUNCTION payonce.respell(v jsonb, s jsonb, p_root jsonb)
+RETURNS jsonb LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	IF s IS NULL OR payonce.schema_fault(v, s, p_root, NULL) IS NULL THEN
+		RETURN v;
+	END IF;
+	v := payonce.respell(v, CASE WHEN s ? '$ref' THEN p_root #>
+	    payonce.pointer_path(substr(s->>'$ref', 2)) END, p_root);
+	FOR i IN 0 .. coalesce(jsonb_array_length(s->'allOf'), 0) - 1 LOOP
+		v := payonce.respell(v, s->'allOf'->i, p_root);
+	END LOOP;
+	v := coalesce((SELECT CASE WHEN count(DISTINCT r) = 1 THEN (array_agg(r))[1] END
+	    FROM jsonb_array_elements(coalesce(s->'anyOf', s->'oneOf')) o,
+		 payonce.respell(v, o, p_root) r
+	   WHERE payonce.schema_fault(r, o, p_root, NULL) IS NULL), v);
+	RETURN coalesce(CASE jsonb_typeof(v)
+	    WHEN 'string' THEN (
+		SELECT CASE WHEN count(DISTINCT c) = 1 THEN (array_agg(c))[1] END
+		  FROM jsonb_array_elements(coalesce(s->'enum',
+			jsonb_build_array(s->'const'))) c
+		 WHERE jsonb_typeof(c) = 'string'
+		   AND payonce.fold_case(c #>> '{}') = payonce.fold_case(v #>> '{}'))
+	    WHEN 'array' THEN (
+		SELECT jsonb_agg(payonce.respell(e, coalesce(
+			s->'prefixItems'->(n::int - 1), s->'items'), p_root) ORDER BY n)
+		  FROM jsonb_array_elements(v) WITH ORDINALITY x(e, n))
+	    WHEN 'object' THEN (
+		SELECT jsonb_object_agg(m.key, payonce.respell(m.value, coalesce(
+			s->'properties'->m.key, s->'additionalProperties'), p_root))
+		  FROM jsonb_each(v) m) END, v);
+END $$;
+
+-- The JSON values in a text that also has prose: those in code fences or, without
+-- any, the outermost ones that begin with p_open, which is "{" or "[".
+CREATE OR REPLACE FUNCTION payonce.json_within(p_text text, p_open text)
+RETURNS jsonb[] LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+	v_found		jsonb[] := ARRAY(SELECT j
+			    FROM regexp_matches(p_text, '```[A-Za-z]*([^`]*)```', 'g') m,
+				 payonce.parse_json(m[1]) j WHERE j IS NOT NULL);
+	v_tokens	text[] := '{}'::text[];
+	v_token		text;
+	v_depth		int := 0;
+	v_is_quoted	boolean := false;
+BEGIN
+	IF cardinality(v_found) > 0 THEN
+		RETURN v_found;
+	END IF;
+	FOR v_token IN SELECT m[1] FROM regexp_matches(p_text,
+	    '\\.|[][{}"]|[^][{}"\\]+', 'g') m
+	LOOP
+		CONTINUE WHEN v_depth = 0 AND v_token <> p_open;
+		IF v_token = '"' THEN
+			v_is_quoted := NOT v_is_quoted;
+		ELSIF v_is_quoted THEN
+			v_token := replace(replace(replace(v_token, E'\n', '\n'),
+			    E'\r', '\r'), E'\t', '\t');
+		ELSE
+			v_depth := v_depth + (v_token IN ('{', '['))::int
+			    - (v_token IN ('}', ']'))::int;
+		END IF;
+		v_tokens := array_append(v_tokens, v_token);
+		IF v_depth = 0 THEN
+			v_found := array_append(v_found,
+			    payonce.parse_json(array_to_string(v_tokens, '')));
+			v_tokens := '{}'::text[];
+		END IF;
+	END LOOP;
+	RETURN array_remove(v_found, NULL);
+END $$;
+
+-- What an answer that is off the schema plainly means; NULL if that is nothing, or
+-- more than one thing.  p_value is its JSON, if it is JSON as a whole.
+CREATE OR REPLACE FUNCTION payonce.plain_meaning(p_text text, p_value jsonb,
+    s jsonb) RETURNS jsonb
+LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+	v_fields	text[] := ARRAY(SELECT jsonb_object_keys(s->'properties'));
+	v_values	jsonb[] := CASE WHEN p_value IS NOT NULL THEN ARRAY[p_value]
+			    ELSE payonce.json_within(p_text, CASE
+				WHEN s->>'type' = 'array' THEN '[' ELSE '{' END) END;
+BEGIN
+	-- A bare choice, number or boolean answers the only field; prose does not.
+	IF cardinality(v_fields) = 1 AND (jsonb_typeof(p_value) IN ('number', 'boolean')
+	    OR s->'properties'->v_fields[1] ? 'enum') THEN
+		v_values := array_append(v_values, jsonb_build_object(v_fields[1],
+		    coalesce(p_value, to_jsonb(p_text))));
+	END IF;
+	RETURN (SELECT CASE WHEN count(DISTINCT r) = 1 THEN (array_agg(r))[1] END
+	    FROM unnest(v_values) v, payonce.respell(v, s, s) r
+	   WHERE payonce.schema_fault(r, s, s, NULL) IS NULL);
+END $$;
+
 -- A batch row's answer.  value is its text or tool arguments or, with a schema,
 -- the JSON that matches it; NULL if there is a fault, which may also be
 -- 'invalid' or 'empty'.
@@ -254,8 +377,9 @@ BEGIN
 		    ELSE payonce.schema_fault(value, p_schema, p_schema, NULL) END;
 	END IF;
 	IF detail IS NOT NULL THEN
-		fault := 'invalid';
-		value := NULL;
+		value := payonce.plain_meaning(text, value, p_schema);
+		fault := CASE WHEN value IS NULL THEN 'invalid' END;
+		detail := CASE WHEN value IS NULL THEN detail END;
 	END IF;
 END $$;
 
@@ -270,7 +394,9 @@ DECLARE
 	a	record := payonce.answer(p_task);
 BEGIN
 	value := CASE WHEN p_path IS NOT NULL THEN nullif(coalesce(a.arguments->0,
-		payonce.parse_json(a.text)) #> p_path, 'null')
+		payonce.parse_json(a.text), (SELECT j[1]
+		    FROM payonce.json_within(a.text, '{') j
+		   WHERE cardinality(j) = 1)) #> p_path, 'null')
 	    WHEN a.arguments IS NOT NULL THEN to_jsonb(a.arguments->>0)
 	    WHEN a.text ~ '\S' THEN to_jsonb(a.text) ELSE a.embedding END;
 	fault := coalesce(a.detail, CASE WHEN value IS NULL

@@ -86,10 +86,12 @@ BEGIN
 	    AND payonce.unnamed(t.input::text) <> payonce.unnamed(p_input::text);
 END $$;
 
--- Whether --retry buys a row again here.  retry_tasks() copies the other failed
--- rows as they are.  p_is_text: the batch has a prompt.
+-- Whether --retry buys a row again here; retry_tasks() copies the other failed
+-- rows as they are.  With p_is_text, the batch has a prompt, and p_model is the
+-- model that a new row would get.  An answer is judged anew, since an earlier
+-- release may have been stricter.
 CREATE OR REPLACE FUNCTION payonce.batch_may_retry(p_ids bigint[], p_input jsonb,
-    p_is_text boolean) RETURNS boolean
+    p_is_text boolean, p_model text) RETURNS boolean
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
@@ -98,14 +100,19 @@ BEGIN
 	    LEFT JOIN payonce.batch_task b ON b.task_id = t.id
 	   WHERE t.id = ANY (p_ids) AND CASE
 		WHEN t.status IN ('FAILED', 'CANCELED')
-		THEN payonce.batch_is_outdated(t, p_input)
-		ELSE p_is_text AND b.fault IS NOT NULL END);
+		THEN payonce.batch_is_outdated(t, p_input) OR p_is_text
+		    AND t.model <> p_model AND NOT payonce.lacks_input(t.id)
+		WHEN p_is_text AND b.fault IS NOT NULL
+		THEN (SELECT (payonce.judge_answer(c.rules, t.result, true,
+			j.answer_schema::jsonb)).fault IS NOT NULL
+		    FROM payonce.job j LEFT JOIN payonce.provider_chat c
+			ON c.provider = t.provider WHERE j.id = t.job_id) END);
 END $$;
 
 -- Replaces a row's tasks, parents first, and returns the new ones.  They get the
--- row's present input or steps.
+-- row's present input or steps, and a failed one gets p_model unless that is NULL.
 CREATE OR REPLACE FUNCTION payonce.batch_redo(p_ids bigint[], p_actor text,
-    p_input json, p_steps json)
+    p_input json, p_steps json, p_model text)
 RETURNS bigint[] LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
@@ -117,6 +124,9 @@ BEGIN
 		 WHERE g.id = p_ids[i] FOR UPDATE;
 		t.input_json := coalesce(p_input, p_steps->t.step->'input', '{}');
 		t.input := t.input_json;
+		IF t.status <> 'SUCCEEDED' THEN
+			t.model := coalesce(p_model, t.model);
+		END IF;
 		IF (payonce.retry_model(t)).refusal IS NOT NULL THEN
 			RAISE data_exception
 			    USING MESSAGE = (payonce.retry_model(t)).refusal;
@@ -128,11 +138,94 @@ BEGIN
 	RETURN p_ids;
 END $$;
 
--- p_rows is an array of {line, name, identity} with "input" or "steps".  "redo"
--- names who orders the row again, "retry_failed" who does if it has failed, and
--- "retry" who also does if its answer is unusable.
--- With "skip", a row is kept only if it has started.  Returns the tasks that are
--- new, or in a dry run would be.
+-- The dedupe key of a row, or the prefix of those of its steps.
+CREATE OR REPLACE FUNCTION payonce.batch_key(p_job bigint, p_identity text,
+    p_kind text, p_model text, p_input jsonb) RETURNS text
+LANGUAGE sql STABLE
+RETURN pg_catalog.format('batch %s/%s', p_job, pg_catalog.left(pg_catalog.encode(
+    pg_catalog.sha256(pg_catalog.convert_to(payonce.unnamed(
+    pg_catalog.jsonb_build_array(p_identity, p_kind, p_model, p_input)::text),
+    'UTF8')), 'hex'), 32));
+
+-- The tasks of a row as batch_add() takes it; NULL for each that does not exist.
+CREATE OR REPLACE FUNCTION payonce.batch_tasks(p_job bigint, p_row json,
+    p_kind text, p_model text) RETURNS bigint[]
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+DECLARE
+	v_key	text := payonce.batch_key(p_job, p_row->>'identity', p_kind,
+		    p_model, coalesce(p_row->'keyed', p_row->'input')::jsonb);
+BEGIN
+	IF p_row->'steps' IS NOT NULL THEN
+		RETURN ARRAY(SELECT s.task_id FROM payonce.add_steps(p_job,
+		    p_row->'steps', v_key, NULL, true) s);
+	END IF;
+	RETURN ARRAY[(SELECT t.id FROM payonce.generation_task t
+	    WHERE t.dedupe_key = v_key)];
+END $$;
+
+-- The tasks that an earlier release ordered for this row with misread cells, if
+-- they still stand for it.  NULL if there are none, if they have not started, or
+-- if the row's orders replace them.
+CREATE OR REPLACE FUNCTION payonce.batch_misread(p_job bigint, p_row json,
+    p_kind text, p_model text, p_is_dry boolean) RETURNS bigint[]
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+DECLARE
+	v_own		bigint[];
+	v_ids		bigint[];
+	v_wrong		bigint[];	-- without the steps that are the same now
+	v_queued	bigint[];
+	v_former	json;
+BEGIN
+	IF p_row->'former' IS NULL THEN
+		RETURN NULL;
+	END IF;
+	v_own := payonce.batch_tasks(p_job, p_row, p_kind, p_model);
+	IF array_position(v_own, NULL) IS NULL THEN
+		RETURN NULL;
+	END IF;
+	FOR v_former IN SELECT json_array_elements(p_row->'former') LOOP
+		v_ids := payonce.batch_tasks(p_job, v_former, p_kind, p_model);
+		CONTINUE WHEN array_position(v_ids, NULL) IS NOT NULL OR EXISTS (
+		    SELECT FROM payonce.batch_task b
+		     WHERE b.task_id = ANY (v_ids) AND b.row_format IS NOT NULL);
+		v_wrong := ARRAY(SELECT unnest(v_ids) EXCEPT SELECT unnest(v_own));
+		v_queued := ARRAY(SELECT t.id FROM payonce.generation_task t
+		    WHERE t.id = ANY (v_wrong) AND t.status IN ('WAITING', 'PENDING'));
+		-- The lock keeps them from starting before batch_end() cancels them.
+		IF NOT p_is_dry THEN
+			v_queued := ARRAY(SELECT t.id FROM payonce.generation_task t
+			    WHERE t.id = ANY (v_queued)
+			      AND t.status IN ('WAITING', 'PENDING')
+			    ORDER BY t.id FOR NO KEY UPDATE SKIP LOCKED);
+		END IF;
+		RETURN (SELECT CASE WHEN v_wrong <@ v_queued THEN NULL
+		    WHEN bool_or(t.finished_at IS NULL) THEN v_ids
+		    WHEN coalesce(p_row->'redo', p_row->'redo_misread') IS NOT NULL
+		    THEN CASE WHEN p_row->'skip' IS NOT NULL THEN v_ids END
+		    WHEN coalesce(p_row->'retry', p_row->'retry_failed') IS NOT NULL
+			AND (bool_or(t.status <> 'SUCCEEDED')
+			OR payonce.batch_may_retry(v_wrong, NULL,
+			    p_row->'retry' IS NOT NULL, NULL)) THEN NULL
+		    ELSE v_ids END
+		    FROM payonce.generation_task t WHERE t.id = ANY (v_wrong));
+	END LOOP;
+	RETURN NULL;
+END $$;
+
+-- p_rows is an array of {line, name, identity} with "input" or "steps", and:
+--   keyed          the input that the key hashes, if it is another
+--   format         for batch_task.row_format
+--   skip           the row is kept only if it has started
+--   redo           who orders it again
+--   retry_failed   who does if it has failed
+--   retry          who does also if its answer is unusable
+--   former         rows as an earlier release may have read this one
+--   redo_misread   their tasks are replaced
+-- Returns the tasks that are new, or in a dry run would be.
 CREATE OR REPLACE FUNCTION payonce.batch_add(p_job bigint, p_rows json,
     p_kind text, p_model text, p_customer text, p_is_dry boolean)
 RETURNS TABLE (kind text, model text, input jsonb)
@@ -147,6 +240,9 @@ DECLARE
 	v_id		bigint;
 	v_ids		bigint[];	-- of the row; NULL where none exists
 	v_specs		jsonb[];	-- of its new steps
+	v_is_misread	boolean;
+	v_is_outdated	boolean;
+	v_model		text;		-- of a failed row that is bought again
 	v_refusal	text;
 	v_refusals	text[] := '{}'::text[];
 	v_new		payonce.batch_task[] := '{}'::payonce.batch_task[];
@@ -155,16 +251,19 @@ DECLARE
 			    JOIN payonce.provider_chat c USING (provider)
 			   WHERE k.kind = p_kind);
 BEGIN
-	FOR r IN SELECT * FROM json_to_recordset(p_rows) AS x(line int, name text,
-	    identity text, input json, steps json, redo text, retry text,
-	    retry_failed text, skip boolean)
+	FOR r IN SELECT x.*, e.whole FROM json_array_elements(p_rows) e(whole),
+	    json_to_record(e.whole) AS x(line int, name text, identity text,
+		input json, steps json, keyed jsonb, format smallint, skip boolean,
+		redo text, retry_failed text, retry text, former json)
 	LOOP
 		v_line := r.line;
 		input := r.input;
-		v_key := format('batch %s/%s', p_job, left(encode(sha256(
-		    convert_to(payonce.unnamed(jsonb_build_array(r.identity,
-		    p_kind, p_model, input)::text), 'UTF8')), 'hex'), 32));
-		IF r.steps IS NOT NULL THEN
+		v_key := payonce.batch_key(p_job, r.identity, p_kind, p_model,
+		    coalesce(r.keyed, input));
+		v_ids := CASE WHEN r.former IS NOT NULL THEN payonce.batch_misread(
+		    p_job, r.whole, p_kind, p_model, p_is_dry) END;
+		v_is_misread := v_ids IS NOT NULL;
+		IF NOT v_is_misread AND r.steps IS NOT NULL THEN
 			SELECT array_agg(s.task_id), array_agg(s.spec)
 				FILTER (WHERE s.is_new) INTO v_ids, v_specs
 			  FROM payonce.add_steps(p_job, r.steps, v_key, p_customer,
@@ -172,9 +271,17 @@ BEGIN
 			RETURN QUERY SELECT s->>'kind', payonce.order_model(
 			    s->>'kind', s->>'model', s->'input', NULL), s->'input'
 			  FROM unnest(v_specs) s WHERE r.skip IS NULL;
-		ELSE
-			SELECT t.id INTO v_id FROM payonce.generation_task t
+		ELSIF NOT v_is_misread THEN
+			SELECT t.id, CASE WHEN t.status = 'PENDING'
+				THEN payonce.batch_is_outdated(t, batch_add.input) END
+			  INTO v_id, v_is_outdated FROM payonce.generation_task t
 			 WHERE t.dedupe_key = v_key;
+			-- A row that is still queued gets the request of this run.
+			IF v_is_outdated AND NOT p_is_dry AND r.skip IS NULL THEN
+				PERFORM payonce.withdraw(ARRAY[v_id]);
+				SELECT t.id INTO v_id FROM payonce.generation_task t
+				 WHERE t.dedupe_key = v_key;
+			END IF;
 			kind := p_kind;
 			model := p_model;
 			IF v_id IS NULL AND r.skip IS NULL THEN
@@ -195,30 +302,45 @@ BEGIN
 			END IF;
 			IF NOT p_is_dry AND r.skip IS NULL
 			    AND (v_id IS NULL OR payonce.lacks_input(v_id)) THEN
-				v_id := payonce.add_task(p_kind, input, model, v_key,
-				    100, NULL, p_job, NULL, p_customer, r.input, NULL);
+				-- An earlier release sent what the key hashes.
+				IF v_id IS NOT NULL AND r.keyed IS NOT NULL
+				    AND payonce.is_lost_input(v_id, r.keyed) THEN
+					r.input := r.whole->'keyed';
+				END IF;
+				v_id := payonce.add_task(p_kind, r.input::jsonb, model,
+				    v_key, 100, NULL, p_job, NULL, p_customer, r.input,
+				    NULL);
 			END IF;
 			v_ids := ARRAY[v_id];
+		END IF;
+		v_model := NULL;
+		IF r.retry IS NOT NULL THEN
+			SELECT coalesce(o.model, k.model) INTO v_model
+			  FROM payonce.own_model(p_kind, p_model, input) o, payonce.kind k
+			 WHERE k.kind = p_kind;
 		END IF;
 		IF r.skip THEN
 			CONTINUE WHEN cardinality(v_ids) > (SELECT count(*)
 			    FROM payonce.generation_task t WHERE t.id = ANY (v_ids)
 			     AND t.status NOT IN ('WAITING', 'PENDING'));
-		ELSIF (CASE WHEN r.redo IS NOT NULL THEN payonce.batch_may_redo(v_ids)
+		ELSIF (CASE WHEN v_is_misread THEN false
+		    WHEN r.redo IS NOT NULL THEN payonce.batch_may_redo(v_ids)
 		    WHEN coalesce(r.retry, r.retry_failed) IS NOT NULL
-		    THEN payonce.batch_may_retry(v_ids, input, r.retry IS NOT NULL) END) THEN
-			RETURN QUERY SELECT t.kind, t.model, coalesce(r.input,
+		    THEN payonce.batch_may_retry(v_ids, input, r.retry IS NOT NULL,
+			v_model) END) THEN
+			RETURN QUERY SELECT t.kind, coalesce(CASE WHEN t.status <>
+			    'SUCCEEDED' THEN v_model END, t.model), coalesce(r.input,
 			    r.steps->t.step->'input', '{}')::jsonb
 			  FROM payonce.generation_task t WHERE t.id = ANY (v_ids);
 			IF NOT p_is_dry THEN
 				v_ids := payonce.batch_redo(v_ids, coalesce(r.redo,
-				    r.retry, r.retry_failed), r.input, r.steps);
+				    r.retry, r.retry_failed), r.input, r.steps, v_model);
 			END IF;
 		END IF;
 		CONTINUE WHEN p_is_dry;
 		FOREACH v_id IN ARRAY v_ids LOOP
 			v_new := v_new || (v_id, p_job, r.name, r.line,
-			    r.redo IS NOT NULL, NULL, NULL, NULL)::payonce.batch_task;
+			    r.redo IS NOT NULL, NULL, NULL, r.format)::payonce.batch_task;
 		END LOOP;
 	END LOOP;
 	IF v_refusals <> '{}' THEN
@@ -291,8 +413,10 @@ BEGIN
 		    g.id DESC LIMIT 1;
 		FOR t IN SELECT g.id, g.result, g.purged_at, coalesce(c.rules,
 			-- a local program's
-			p_rules, '{"text": ["$.text"]}') AS rules
+			p_rules, '{"text": ["$.text"]}') AS rules,
+			b.fault IS NOT NULL AS was_unusable
 		      FROM payonce.generation_task g
+		      JOIN payonce.batch_task b ON b.task_id = g.id
 		      LEFT JOIN payonce.provider_chat c ON c.provider = g.provider
 		     WHERE g.id = ANY (v_ids) AND batch_read.status = 'SUCCEEDED'
 		       AND (g.step IS NULL OR NOT EXISTS (SELECT
@@ -307,6 +431,9 @@ BEGIN
 				response := t.result->'output';
 				UPDATE payonce.batch_task b SET fault = a.fault, detail = a.detail
 				 WHERE b.task_id = t.id AND b.fault IS NULL;
+			ELSIF t.was_unusable THEN
+				UPDATE payonce.batch_task b SET fault = NULL, detail = NULL
+				 WHERE b.task_id = t.id;
 			END IF;
 			IF t.result->'artifacts'->0 IS NULL OR v_needed THEN
 				value := coalesce(a.value, value);

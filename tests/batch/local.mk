@@ -1,8 +1,12 @@
 # tests/batch: payonce batch, retry and their pages, against a local vendor
 TESTS += tests/batch/t_batch.sh tests/batch/t_text.sh
-FULL_TESTS += tests/batch/t_shop.sh tests/batch/t_outside.sh
+FULL_TESTS += tests/batch/t_shop.sh tests/batch/t_outside.sh \
+	tests/batch/t_workbook.sh tests/batch/t_schemas.sh tests/batch/t_upgrade.sh
 EXTRA_DIST += tests/batch/t_batch.sh tests/batch/t_shop.sh tests/batch/rig.py \
 	tests/batch/batch.py tests/batch/shop.py tests/batch/pages.mjs \
 	tests/batch/bench.py tests/batch/saved tests/batch/t_text.sh \
 	tests/batch/text.py tests/batch/bench_text.py tests/batch/talker.py \
-	tests/batch/t_outside.sh tests/batch/outside.py
+	tests/batch/t_outside.sh tests/batch/outside.py \
+	tests/batch/t_workbook.sh tests/batch/workbook.py tests/batch/books.py \
+	tests/batch/t_schemas.sh tests/batch/schemas.py \
+	tests/batch/t_upgrade.sh tests/batch/upgrade.py

@@ -13,7 +13,7 @@ from rig import Rig, Vendor
 
 PROVIDERS = {"chat": "openai_chat", "responses": "openai", "claude": "anthropic",
              "gemini": "gemini", "local": "openai_compatible", "embed": "openai_embeddings",
-             "deep": "deepseek"}
+             "deep": "deepseek", "mistral": "mistral", "fast": "groq", "bedrock": "bedrock_converse"}
 
 
 def strings(value):
@@ -48,6 +48,9 @@ def respond(path, text, how, n):
                          {"type": "tool_use", "name": "f", "input": json.loads(text)}]
         return {"stop_reason": stop("end_turn", "max_tokens", "refusal"), "content": parts,
                 "usage": {"input_tokens": 10, "output_tokens": 5}}
+    if path.endswith("/converse"):
+        return {"stopReason": stop("end_turn", "max_tokens", "content_filtered"),
+                "output": {"message": {"content": [{"text": text}]}}}
     return {"candidates": [{"finishReason": stop("STOP", "MAX_TOKENS", "RECITATION"), "content": {
         "parts": [{"text": "Hm.", "thought": True}, {"text": text[:2]}, {"text": text[2:]}]}}]}
 
@@ -71,9 +74,22 @@ class TextRig(Rig):
         self.vendor.RequestHandlerClass, self.times = Talker, collections.Counter()
         with open(self.dir / "loopback.conf", "a") as conf:
             for kind, provider in PROVIDERS.items():
-                conf.write(f"""provider {provider} {{ base = "{self.base}" key = fal }}
-                    kind {kind} {{ provider = {provider} model = "gpt-4o" concurrency = 8 }}\n""")
+                if provider == "groq":      # Rig has that section, for --real-money groq
+                    conf.write("provider groq_too { like = groq base = \"" + self.base + '" key = fal }\n')
+                    provider = "groq_too"
+                else:
+                    conf.write(f'provider {provider} {{ base = "{self.base}" key = fal }}\n')
+                conf.write(f'kind {kind} {{ provider = {provider} model = "gpt-4o" concurrency = 8 }}\n')
             conf.write(f'provider anthropic_batch {{ base = "{self.base}" key = fal }}\n{kinds}')
+
+    def batch(self, kind, rows, out, *args, status=0):
+        """rows is a text, or a file's bytes."""
+        self.write("rows", rows)
+        self.bought.clear()
+        return self.run("batch", kind, "rows", "--out", out, "--yes", *args, status=status)
+
+    def prompts(self):
+        return sorted(request["messages"][-1]["content"] for request in self.bought)
 
     def sql(self, query, status=0):
         done = subprocess.run(["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-h", self.dir / "state/run",

@@ -1,10 +1,10 @@
 """Text batches, judged by what the vendor receives and what the user's files hold."""
 import base64
 import csv
+import functools
 import io
 import json
 import re
-import subprocess
 import unittest
 import urllib.parse
 import urllib.request
@@ -75,7 +75,7 @@ class Answers(Case):
                     "name": "answer", "strict": True, "schema": SCHEMA}}},
             "responses": {"instructions": "Be 1", "text": {"format": {
                 "type": "json_schema", "name": "answer", "strict": True, "schema": SCHEMA}}},
-            "claude": {"system": "Be 1", "max_tokens": 4096, "messages": [{"role": "user", "content": [
+            "claude": {"system": "Be 1", "max_tokens": 16000, "messages": [{"role": "user", "content": [
                 {"type": "text", "text": text},
                 {"type": "image", "source": {"type": "base64", "media_type": "image/png", "data": data}},
                 {"type": "document", "source": {
@@ -151,11 +151,70 @@ class Answers(Case):
         sent = min(rig.bought, key=lambda r: r["seed"])
         self.assertEqual((sent["service_tier"], sent["seed"], sent["temperature"], sent["metadata"]["a"]),
                          ("flex", 0, 0, "b"))
-        self.assertFalse(sent["response_format"]["json_schema"]["strict"])
+        self.assertEqual(sent["response_format"]["json_schema"]["schema"]["required"], ["tags", "note"])
         self.assertEqual(rig.typed(self.out)[0]["tags"], ["a"])
         for error, why in zip(self.column("error"), ["^$", r"tags\[0\].*pattern", "maxItems",
                                                      "note is 1", '"type"'], strict=True):
             self.assertRegex(error, why)
+
+    def test_plain_meanings(self):
+        plain = ['{"team": "Tech ", "urgency": 2}', 'Sure [1]! {"team": "tech", "urgency": 2} Anything else?',
+                 'Here:\n```json\n{"team": "TECH", "urgency": 2}\n```', 'Hm, {"team": 1}? </think> ' + GOOD[4:],
+                 r'{"team": "tech", "urgency": 2, "x": "\u0000 \ud83d \ude00 </think>"}',
+                 'So {"team": "tech", "urgency": 2, "x": "a\n} \\" b"}']
+        unclear = ['{"team": "tech", "urgency": 2} or {"team": "billing", "urgency": 2}',
+                   '{"team": "technical", "urgency": 2}', 'So {"a": {"team": "tech", "urgency": 2}']
+        self.ask(["say:" + text for text in plain + unclear], *FIELDS, kind="local", status=1)
+        self.assertEqual([(row["team"], row["urgency"]) for row in rig.typed(self.out)],
+                         [("tech", 2)] * len(plain) + [(None, None)] * len(unclear))
+        self.ask(["say:Hm.</think> Übel", "say:not übel", "say:Ab", "say:AB"], "--fields", "t:übel|ab|AB",
+                 kind="local", status=1)
+        self.assertEqual([row["t"] for row in rig.typed(self.out)], ["übel", None, None, "AB"])
+        self.ask([r'say:{"t": "\\u0000\u0000\ud83d\ude00\ud83d"}', "say:I cannot."], "--fields", "t", status=1)
+        self.assertEqual([row["t"] for row in rig.typed(self.out)], ["\\u0000\ufffd😀\ufffd", None])
+        self.ask(["say:Hm.\n</think>\n\nbilling"], kind="local")
+        self.assertEqual(rig.typed(self.out)[0]["answer"], "billing")
+
+    def test_output_limit(self):
+        for kind, path in {"chat": "max_completion_tokens", "responses": "max_output_tokens",
+                           "claude": "max_tokens", "gemini": "generationConfig.maxOutputTokens",
+                           "local": "max_tokens", "fast": "max_completion_tokens",
+                           "bedrock": "inferenceConfig.maxTokens"}.items():
+            self.ask([GOOD], *FIELDS, "--max-tokens", 77, kind=kind)
+            self.assertEqual(functools.reduce(dict.get, path.split("."), rig.bought[-1]), 77, kind)
+        self.ask(["say:a"], "--max-tokens", 77, kind="embed", status=1)
+        self.assertIn("--set", rig.stderr)
+
+    def test_higher_limit_buys_only_truncated_rows(self):
+        texts = ["say:whole", "cut say:half"]
+        self.assertIn("--max-tokens", self.ask(texts, "--max-tokens", 5, kind="claude", status=1))
+        self.ask(texts, "--max-tokens", 50, kind="claude", status=1)
+        self.ask(texts, "--max-tokens", 500, "--retry", kind="claude", status=1)
+        rig.run("hold", "claude", "--note", "test")
+        self.ask([*texts, "say:queued"], "--max-tokens", 6, "--no-wait", kind="claude")
+        self.ask([*texts, "say:queued"], "--max-tokens", 60, "--no-wait", kind="claude")
+        rig.run("release", "claude")
+        self.ask([*texts, "say:queued"], "--max-tokens", 60, kind="claude", status=1)
+        self.assertEqual([r["max_tokens"] for r in rig.bought], [5, 5, 500, 60])
+
+    def test_two_documents(self):
+        args = "t,a,b\nsay:x,@b.pdf,@b.pdf\n", "--prompt", "{{t}}"
+        self.batch(*args, kind="bedrock")
+        self.batch(*args, kind="mistral")
+        bedrock, mistral = (r["messages"][0]["content"][1:] for r in rig.bought)
+        self.assertEqual([part["document"]["name"] for part in bedrock], ["document", "document 2"])
+        self.assertEqual(mistral[0], {"type": "document_url",
+                                      "document_url": "data:application/pdf;base64,JVBERi0xLjQK"})
+
+    def test_models_that_take_no_schema(self):
+        for kind, model, member, wanted in [
+                ("fast", "openai/gpt-oss-20b", "response_format", "json_schema"),
+                ("fast", "llama-3.3-70b-versatile", "response_format", "json_object"),
+                ("bedrock", "us.amazon.nova-micro-v1:0", "toolConfig", "toolChoice"),
+                ("bedrock", "us.anthropic.claude-sonnet-5-5", "toolConfig", "null")]:
+            self.ask([GOOD], *FIELDS, "--model", model, kind=kind)
+            self.assertIn(wanted, json.dumps(rig.bought[-1].get(member)))
+            self.assertEqual("Answer with JSON" in json.dumps(rig.bought[-1]), wanted in ("json_object", "null"))
 
     def test_json_mode_without_a_schema(self):
         self.ask([GOOD], *FIELDS, kind="deep")
@@ -406,26 +465,6 @@ class Meaning(Case):
         cells = ["a kite", '"OPEN" on a shutter', '"a heron"']
         self.batch("id\tt\n" + "".join(f"{n}\t{c}\n" for n, c in enumerate(cells)), "--prompt", "{{t}}")
         self.assertEqual([row["t"] for row in rig.typed(self.out)], cells)
-
-    def test_workbook(self):
-        subprocess.run(["/usr/bin/python3", "-c", """if True:
-            import datetime, openpyxl
-            book = openpyxl.Workbook()
-            book.active.append(["t", "n", "d"])
-            book.active.append(['Grüße, "a"_x000D_\\nb', 0.1234567891, datetime.date(2026, 3, 4)])
-            book.active["C2"].number_format = "mm-dd-yy"
-            book.active["B2"].number_format = "0.00"
-            book.create_sheet("Größe").append(["t"])
-            book["Größe"].append(["other"])
-            book.save("book.xlsx")"""], cwd=rig.dir, check=True)
-        book = (rig.dir / "book.xlsx").read_bytes()
-        self.batch(book, "--prompt", "{{t}} {{n}} {{d}}")
-        self.batch(book, "--prompt", "{{t}}", "--sheet", "Größe")
-        self.assertEqual([r["messages"][0]["content"] for r in rig.bought],
-                         ['Grüße, "a"\nb 0.1234567891 2026-03-04', "other"])
-        self.batch(book, "--prompt", "{{t}}", "--sheet", "none", status=1)
-        self.batch(book[:200], "--prompt", "{{t}}", status=1)
-        self.assertIn("cannot be read", rig.stderr)
 
     def test_batch_api_concurrency(self):
         self.assertEqual(rig.sql("SELECT kinds->'unset' FROM payonce.host"), "1000")

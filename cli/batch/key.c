@@ -1,0 +1,160 @@
+/*
+ * key.c - what a row's dedupe key is made of: its identity and its input.
+ *
+ * Released keys must match for ever.  The input that they hash is therefore
+ * built in one fixed way, and the request that is sent is built beside it.
+ */
+#include <ctype.h>
+#include <search.h>
+#include <string.h>
+
+#include "cli/batch/batch.h"
+#include "common/err.h"
+#include "common/mem.h"
+#include "common/num.h"
+#include "common/sheet/sheet.h"
+
+#define FNV_PRIME	UINT64_C(0x100000001b3)
+
+/* Case is ignored because many file systems ignore it. */
+static int
+compare_seen(const void *a, const void *b)
+{
+	return strcasecmp(((const struct seen *)a)->key,
+	    ((const struct seen *)b)->key);
+}
+
+struct seen *
+key_see(struct batch *b, const char *key, size_t line)
+{
+	struct seen	*s = mem_alloc(sizeof(*s) + strlen(key) + 1);
+	struct seen	**node = NULL;
+
+	if (s != NULL) {
+		memcpy(s->key, key, strlen(key));
+		s->line = line;
+		node = tsearch(s, &b->seen, compare_seen);
+	}
+	if (node == NULL || *node != s)
+		mem_free(s);
+	return node != NULL ? *node : NULL;
+}
+
+/* Like jsonb, this ignores the order of members and how a value is spelled. */
+static uint64_t
+hash_value(struct jtext v, uint64_t seed, struct buf *scratch)
+{
+	struct jtext_iter	 it;
+	struct jtext		 key, value;
+	uint64_t		 h = (seed ^ jtext_type(v)) * FNV_PRIME, n = 0;
+	char			 number[SHEET_NUMBER_MAX];
+	const char		*s;
+
+	if (jtext_type(v) == JTEXT_OBJECT || jtext_type(v) == JTEXT_ARRAY) {
+		jtext_iter_init(&it, v);
+		for (seed = h; jtext_iter_next(&it, &key, &value); n++)
+			h += hash_value(value, it.is_object ? hash_value(key,
+			    seed, scratch) : (seed + n) * FNV_PRIME, scratch);
+		return h;
+	}
+	buf_reset(scratch);
+	(void)jtext_put_text(v, scratch);	/* it has held the whole row */
+	s = buf_text(scratch);
+	if (jtext_type(v) == JTEXT_NUMBER && strpbrk(s, "eE") != NULL &&
+	    num_decimal_mul(s, "1", number, sizeof(number)) == 0)
+		s = number;
+	for (; *s != '\0'; s++)
+		h = (h ^ (unsigned char)*s) * FNV_PRIME;
+	h = (h ^ h >> 29) * FNV_PRIME;
+	return h ^ h >> 32;
+}
+
+uint64_t
+key_hash(struct batch *b, struct jtext input)
+{
+	return hash_value(input, 1, &b->filled);
+}
+
+uint64_t
+key_print(uint64_t hash, const char *name)
+{
+	for (; *name != '\0'; name++)
+		hash = (hash ^ (unsigned char)*name) * FNV_PRIME;
+	return hash;
+}
+
+/*
+ * Rows that were once sent alike are interchangeable, so a former reading's
+ * numbers follow those of the rows that still have this content.
+ */
+int
+key_put_number(struct batch *b, uint64_t hash, int reading, struct buf *out)
+{
+	char		 key[32];
+	struct seen	*own, *former = NULL;
+
+	(void)snprintf(key, sizeof(key), "/%llx", (unsigned long long)hash);
+	if ((own = key_see(b, key, 0)) == NULL)
+		return PO_ENOMEM;
+	if (reading == 0)
+		return buf_printf(out, "\"/%zu\"", ++own->count);
+	(void)snprintf(key, sizeof(key), "/%llx/%d", (unsigned long long)hash,
+	    reading);
+	return (former = key_see(b, key, 0)) == NULL ? PO_ENOMEM :
+	    buf_printf(out, "\"/%zu\"", own->count + ++former->count);
+}
+
+void
+key_find_name(const struct batch *b, struct row *r, const char *usual)
+{
+	const char	*wanted = b->name_column != NULL ? b->name_column :
+			    usual;
+
+	r->name = fill_field(r, wanted, strlen(wanted));
+	/* A sheet of text often has a column of people's names. */
+	if (b->name_column == NULL && b->prompt.text != NULL &&
+	    r->name != NULL && (r->name->text[0] == '\0' ||
+	    strlen(r->name->text) > ROW_NAME_MAX - 20))
+		r->name = NULL;
+}
+
+void
+key_put_name(const char *text, char name[ROW_NAME_MAX + 1])
+{
+	(void)strlcpy(name, text, ROW_NAME_MAX + 1);
+	for (char *p = name; *p != '\0'; p++)
+		if (iscntrl((unsigned char)*p) || strchr("/\\:*?\"<>|~", *p) ||
+		    (p == name && (*p == '.' || *p == '-')))
+			*p = '_';
+	if (attach_is_media_path(name))
+		*strrchr(name, '.') = '\0';
+	if (strcasecmp(name, "results") == 0)
+		(void)strlcat(name, "_", ROW_NAME_MAX);
+}
+
+int
+key_build(struct batch *b, struct row *r, struct jtext body,
+    const struct jtext *keyed, struct buf *out)
+{
+	struct buf	*filled = &b->filled;
+	int		 rc;
+
+	(void)strlcpy(r->error, "the input exceeds 16 MB", sizeof(r->error));
+	for (size_t i = 0; i < r->count; i++)
+		r->fields[i].use = FIELD_UNUSED;
+	buf_reset(filled);
+	buf_reset(out);
+	if (body.at != NULL)
+		rc = buf_put(filled, body.at, body.len);
+	else if (b->prompt.text != NULL)
+		rc = prompt_fill(b, r, keyed, filled);
+	else
+		rc = fill_row(b, r, filled);
+	if (rc != 0 || (rc = settings_apply(b, &b->settings, r, filled)) != 0 ||
+	    (keyed != NULL &&
+	    (rc = settings_apply(b, &b->token_limit, r, filled)) != 0))
+		return rc;
+	if ((rc = attach_rewrite(&b->attachments, jtext_of(filled), out)) != 0)
+		(void)strlcpy(r->error, b->attachments.error, sizeof(r->error));
+	return rc;
+}

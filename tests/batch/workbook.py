@@ -1,0 +1,149 @@
+"""Workbooks, judged by what the vendor receives."""
+import io
+import random
+import unittest
+
+import openpyxl
+from books import CELLS, book, edited, saved, table
+from talker import TextRig
+
+SHEET = "xl/worksheets/sheet1.xml"
+TEMPLATE = '{"messages": [{"role": "user", "content": "Advertise {{Title}}: {{Body (HTML)}}"}]}'
+
+
+def setUpModule():
+    global rig
+    rig = TextRig()
+    rig.serve("state")
+    unittest.addModuleCleanup(rig.stop)
+
+
+class Case(unittest.TestCase):
+    def ask(self, data, *args, prompt="{{text}}", status=0):
+        self.out = f"out{len(list(rig.dir.iterdir()))}"
+        rig.batch("chat", data, self.out, "--prompt", prompt, *args, status=status)
+        return rig.prompts()
+
+    def texts(self):
+        return [row["text"] for row in rig.typed(self.out)]
+
+
+class Cells(Case):
+    def test_formats(self):
+        wanted = [text for *_, text in CELLS]
+        for inline in False, True:
+            data = table(["text"], *[[(value, code)] for value, code, _ in CELLS], constant_memory=inline)
+            sent = self.ask(data)
+            self.assertEqual(self.texts(), wanted)
+            self.assertEqual(sent, sorted(wanted))
+
+    def test_saved_cells(self):
+        self.ask(saved("cells.xlsx"))
+        self.assertEqual(self.texts(), [
+            "2026-03-04", "2026-03-04 15:30:00", "4111111111111", "2026-03-04", "09:30 AM", "00:03:45", "36:15:00",
+            "36:15", "2026-03-04 08:00:00", "19.99", "0.07", "0.15", "1234.1", "12.50 USD", "02134"])
+        self.assertEqual(self.ask(saved("date1904-0.xlsx")), ["2026-03-04"])
+        self.assertEqual(self.ask(table(["text"], [(44623, 14)], date_1904=True)), ["2026-03-04"])
+        self.assertEqual(self.ask(saved("inline-rich.xlsx")), ["Do not refund this order"])
+        long = saved("inline-long.xlsx")
+        self.assertEqual(self.ask(long), [openpyxl.load_workbook(io.BytesIO(long)).active["B2"].value.strip()])
+
+    def test_random_values_agree_with_openpyxl(self):
+        rng = random.Random(1)
+        data = table(["text", "n", "d"], *[
+            ["x", rng.uniform(-1, 1) * 10 ** rng.randint(-20, 20),
+             (rng.randrange(86400, 86400 * 80000) / 86400, "yyyy-mm-dd hh:mm:ss")] for _ in range(150)])
+        self.ask(data)
+        rows = list(openpyxl.load_workbook(io.BytesIO(data)).active.values)[1:]
+        for ours, (_, number, moment) in zip(rig.typed(self.out), rows, strict=True):
+            self.assertAlmostEqual(float(ours["n"]) / number, 1, 13)
+            self.assertEqual(ours["d"], str(moment).removesuffix(" 00:00:00"))
+
+    def test_members_get_bare_numbers(self):
+        rig.batch("chat", table(["n"], [(5, '0 "s"')]), "bare", "--template", '{"messages": [], "seed": "{{n}}"}')
+        self.assertEqual(rig.bought[0]["seed"], 5)
+
+    def test_another_file_format_buys_nothing(self):
+        self.ask("text,n\n19.99,1\n02134,2\n")
+        rig.batch("chat", table(["text"], [19.99], [(2134, "00000")]), self.out, "--prompt", "{{text}}")
+        self.assertEqual(rig.bought, [])
+
+
+class Layout(Case):
+    def test_hidden(self):
+        self.assertEqual(self.ask(saved("hidden-row.xlsx")), ["one", "three", "two"])
+        self.assertIn("line 3: warning: hidden", rig.stderr)
+        self.assertEqual(self.ask(saved("hidden-sheet.xlsx")), ["this year's ticket"])
+        self.assertIn("Sheet1 is hidden", rig.stderr)
+        rig.batch("chat", saved("hidden-sheet.xlsx"), self.out, "--prompt", "{{text}}")
+        self.assertEqual(self.ask(saved("hidden-sheet.xlsx"), "--sheet", "sheet1"), ["last year's ticket"])
+        self.ask(saved("hidden-sheet.xlsx"), "--sheet", "none", status=1)
+        self.assertIn('"Sheet1" (hidden), "Sheet2"', rig.stderr)
+
+    def test_merged(self):
+        self.assertEqual(self.ask(saved("merged.xlsx"), prompt="{{team}} {{text}}"), ["billing one", "billing two"])
+
+        def fill(_, sheet):
+            sheet.merge_range("A1:D1", "A title")
+            sheet.write_row("A3", ["id", "a"])
+            sheet.merge_range("C3:D3", "text")
+            sheet.write("A4", "two\nlines")
+            sheet.merge_range("B4:C4", "wide")
+            for column in "ABC":
+                sheet.merge_range(f"{column}5:{column}6", "tall")
+            sheet.write("F9", "a note")
+        self.assertEqual(self.ask(book(fill), prompt="{{text}} {{a}}"), ["tall tall", "wide wide"])
+        self.assertEqual([row["line"] for row in rig.results(self.out).values()], ["4", "5"])
+
+    def test_note_beside(self):
+        self.assertEqual(self.ask(saved("note-beside.xlsx")), ["one", "two"])
+        self.assertEqual(rig.answers(self.out)[2], ["b", "two", "", "ask Kim", "nothing"])
+
+    def test_formulas(self):
+        for data in saved("formula-without-value.xlsx"), table(["team", "text"], ["billing", "=UPPER(A2)"]):
+            self.assertEqual(self.ask(data, status=1), [])
+            self.assertRegex(rig.stderr, "line 2: .*no stored value")
+            self.assertEqual(self.ask(data, prompt="{{team}}"), ["billing"])
+
+        def fill(_, sheet):
+            sheet.write("A1", "text")
+            sheet.write_formula("A2", "=1-1", None, 0)
+            sheet.write_formula("A3", '=UPPER("a")', None, "A")
+        self.assertEqual(self.ask(book(fill)), ["0", "A"])
+
+    def test_total_row(self):
+        self.ask(saved("total-row.csv"), prompt="{{id}} {{text}}")
+        self.assertRegex(rig.stderr, "line 4: warning: .*total row")
+        self.ask("word,text\ntotal,is a word\nsum,\n", prompt="{{word}}")
+        self.assertNotIn("warning", rig.stderr)
+
+    def test_empty_row_under_a_template(self):
+        rig.batch("chat", saved("variants.csv"), "empty", "--template", TEMPLATE, status=1)
+        self.assertRegex(rig.stderr, "line 3: every cell .* is empty")
+        self.assertEqual(rig.bought, [])
+
+
+class Limits(Case):
+    def test_refusals(self):
+        good = table(["text"], ["x" * 30000])
+
+        def before_rows(text):
+            return edited(good, SHEET, lambda xml: xml.replace(b"<sheetData>", b"<sheetData>" + text))
+        for data, why in [
+            (good[:200], "incomplete or damaged"),
+            (edited(good, SHEET, lambda xml: xml[:-40]), "sheet1.xml"),
+            (edited(good, SHEET, lambda xml: xml.replace(b"?>", b'?><!DOCTYPE a [<!ENTITY b "c">]>')), "document type"),
+            (before_rows(b" " * (40 << 20)), "expands to 40 MB"),
+            (before_rows(b"<!--" + b"a" * (2 << 20) + b"-->"), "more than 1 MB"),
+            (before_rows(b"<a>" * 100), "levels deep"),
+            (before_rows(b'<row r="2000000"/>'), "last row"),
+            (before_rows(b'<row><c r="XFD1"><v>1</v></c></row>'), "column 1024"),
+            (before_rows(b"<row>" + b'<c t="s"><v>1</v></c>' * 600 + b"</row>"), "exceeds 15 MB"),
+            (before_rows(b'<row><c t="s"><v>9</v></c></row>'), "text that is missing"),
+            (table(), "is empty"),
+        ]:
+            self.assertEqual(self.ask(data, status=1), [])
+            self.assertIn(why, " ".join(rig.stderr.split()))
+
+
+unittest.main()
