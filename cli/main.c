@@ -48,8 +48,9 @@ static const struct verb verbs[] = {
 	    "--dry-run       only prints the estimate and what blocks it\n" },
 	{ "list", cmd_list,
 	    "[WORD] [--kind K] [--status S] [--customer C] [--job N]\n"
-	    "        [--since TIME] [--until TIME] [--limit N]",
+	    "        [--since TIME] [--until TIME] [--limit N] | --runs",
 	    "list tasks, newest first",
+	    "--runs     lists runs instead, with their dates, calls and money\n"
 	    "WORD       a task's id, its dedupe key, or a request's id at the "
 	    "provider\n"
 	    "--status   waiting, pending, running, submitted, succeeded, "
@@ -212,10 +213,11 @@ static const struct verb verbs[] = {
 	    "copy a task's files from object storage to this host",
 	    "--parents   the files of the steps before it\n" },
 	{ "purge", cmd_purge, "--older-than AGE | --task ID | --customer C\n"
-	    "        | --expired [--store] [--dry-run]",
-	    "remove old tasks, or a task's or customer's content",
+	    "        | --job NAME | --expired [--store] [--dry-run]",
+	    "remove old tasks, or a task's, run's or customer's content",
 	    "AGE is such as 90d or '6 months'; costs stay in `payonce cost`\n"
 	    "run it on one host: the others remove their copies themselves\n"
+	    "--job NAME  erase a run's content, and free its name\n"
 	    "--expired   apply retain { } now, as payonced does by itself\n"
 	    "--store     also delete the files from the object store\n"
 	    "--dry-run   count the tasks and change nothing\n" },

@@ -69,6 +69,7 @@ extern const char	sql_job_list[];
 extern const char	sql_job_tiles[];
 extern const char	sql_job_waits[];
 extern const char	sql_run_calls[];
+extern const char	sql_run_list[];
 extern const char	sql_search_tasks[];
 extern const char	sql_spend_resent[];
 extern const char	sql_token_totals[];

@@ -5,9 +5,13 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "common/buf.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "sql/queries.h"
+
+enum { MONEY_MAX = 4096 };
 
 static void
 list_row(struct table *t, const PGresult *res, int row)
@@ -55,15 +59,100 @@ list_table(const struct cli *cli, const PGresult *res, int limit)
 	return rc == 0 ? EXIT_CODE_OK : EXIT_CODE_FAILED;
 }
 
+/* The column has an amount for each of the row's currencies. */
+static void
+money_cell(struct table *t, const PGresult *res, int row, const char *column)
+{
+	const char	*list = db_text(res, row, column);
+	char		*both = list == NULL ? NULL : mem_printf("%s\n%s", list,
+			    db_text(res, row, "currencies"));
+	char		*currencies = both, *amounts = strsep(&currencies, "\n");
+	char		*amount, *currency, money[64];
+	struct buf	 b;
+
+	buf_init(&b, MONEY_MAX);
+	while ((amount = strsep(&amounts, " ")) != NULL &&
+	    (currency = strsep(&currencies, " ")) != NULL) {
+		words_money(amount, currency, money, sizeof(money));
+		if (strpbrk(amount, "123456789") != NULL)
+			(void)buf_printf(&b, "%s%s", buf_left(&b) > 0 ? " + " :
+			    "", money);
+	}
+	table_cell(t, COLOUR_NONE, buf_text(&b));
+	buf_done(&b);
+	mem_free(both);
+}
+
+static int
+runs_table(const struct cli *cli, const PGresult *res, int limit)
+{
+	struct table	*t = table_new();
+	int64_t		 unpriced = 0;
+	int		 rc;
+
+	table_column(t, "JOB", COLUMN_RIGHT);
+	table_column(t, "RUN", COLUMN_SHRINK);
+	table_column(t, "STARTED", 0);
+	table_column(t, "LAST CALL", 0);
+	table_column(t, "CALLS", COLUMN_RIGHT);
+	table_column(t, "PARKED", COLUMN_RIGHT);
+	table_column(t, "SPENT", COLUMN_RIGHT);
+	table_column(t, "AT RISK", COLUMN_RIGHT);
+	for (int i = 0; i < PQntuples(res) && i < limit; i++) {
+		table_cell(t, COLOUR_BOLD, db_text(res, i, "job_id"));
+		table_cell(t, COLOUR_NONE, db_text(res, i, "name"));
+		table_cell(t, COLOUR_NONE, db_text(res, i, "started_text"));
+		table_cell(t, COLOUR_NONE, db_text(res, i, "last_text"));
+		table_cell(t, COLOUR_NONE, db_text(res, i, "calls"));
+		table_cell(t, COLOUR_NONE, db_text(res, i, "parked"));
+		money_cell(t, res, i, "spent_list");
+		money_cell(t, res, i, "at_risk_list");
+		unpriced += db_i64(res, i, "unpriced", 0);
+	}
+	rc = table_print(t, cli, stdout);
+	if (unpriced > 0)
+		(void)printf("calls without a known price: %lld\n",
+		    (long long)unpriced);
+	if (PQntuples(res) > limit)
+		(void)puts("there are more; --limit shows them");
+	table_free(&t);
+	return rc == 0 ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+}
+
+static int
+list_runs(struct cli *cli, const struct task_filter *f, int limit)
+{
+	PGresult	*res;
+	int		 rc;
+
+	if (f->word != NULL || f->kind != NULL || f->status != NULL ||
+	    f->customer != NULL || f->job != NULL || f->since != NULL ||
+	    f->until != NULL)
+		return cli_usage(cli, "--runs takes only --limit");
+	if ((rc = db_open(cli)) != 0 ||
+	    (res = db_query(cli, sql_run_list, 1, &f->limit)) == NULL)
+		return EXIT_CODE_FAILED;
+	if (cli->is_json)
+		for (int i = 0; i < PQntuples(res) && i < limit; i++)
+			json_print_row(res, i);
+	else if (PQntuples(res) == 0)
+		(void)puts("no runs");
+	else
+		rc = runs_table(cli, res, limit);
+	PQclear(res);
+	return rc;
+}
+
 int
 cmd_list(struct cli *cli, int argc, char **argv)
 {
 	struct task_filter	 f = { .limit = "50" };
+	bool			 has_runs = false;
 	const struct opt	 opts[] = {
 		{ "kind", &f.kind, NULL }, { "status", &f.status, NULL },
 		{ "customer", &f.customer, NULL }, { "job", &f.job, NULL },
 		{ "since", &f.since, NULL }, { "until", &f.until, NULL },
-		{ "limit", &f.limit, NULL }
+		{ "limit", &f.limit, NULL }, { "runs", NULL, &has_runs }
 	};
 	PGresult		*res = NULL;
 	char			*fault;
@@ -81,6 +170,8 @@ cmd_list(struct cli *cli, int argc, char **argv)
 	if (limit > 1000000)
 		return cli_usage(cli, "--limit is %s, at most 1000000",
 		    f.limit);
+	if (has_runs)
+		return list_runs(cli, &f, (int)limit);
 	if ((rc = opts_job(cli, &f.job)) != 0)
 		return rc;
 	if ((fault = tasks_fault(&f)) == NULL && (rc = db_open(cli)) != 0)

@@ -29,11 +29,12 @@ struct purge {
 	char		*before;	/* a time, fixed for the whole run */
 	char		*host;		/* this one, as the database knows it */
 	PGresult	*batch;
-	const char	*task, *customer;
+	const char	*task, *customer, *job;
 	int64_t		 kept;		/* tasks that were refused */
 	int64_t		 objects;	/* deleted from the store */
 	int64_t		 erased;	/* --expired: tasks without content */
 	bool		 is_expired;	/* what retain { } says */
+	bool		 is_run;	/* --job names one */
 	bool		 with_store;
 	bool		 is_trial;
 };
@@ -128,6 +129,40 @@ purge_batch(struct purge *p, char **next, int64_t *count)
 	return *next != NULL ? 0 : EXIT_CODE_FAILED;
 }
 
+static void
+count_erased(struct purge *p, const PGresult *res, int64_t *count)
+{
+	for (int row = 0; row < PQntuples(res); row++)
+		if (db_text(res, row, "refusal") == NULL)
+			++*count;
+		else if (p->kept++ < REFUSALS_SHOWN)
+			(void)fprintf(stderr, "task %s is not purged: %s\n",
+			    db_text(res, row, "task_id"),
+			    db_text(res, row, "refusal"));
+}
+
+static int
+erase_job(struct purge *p, int64_t *count)
+{
+	const char	*params[] = { p->job, p->with_store ? "t" : "f",
+		    p->is_trial ? "t" : "f" };
+	PGresult	*res;
+
+	p->is_run = db_count(p->cli, "SELECT FROM payonce.run WHERE job_id = "
+	    "$1", 1, params) > 0;
+	if ((res = db_query(p->cli, "SELECT * FROM payonce.purge_job($1, $2, "
+	    "$3)", 3, params)) == NULL)
+		return EXIT_CODE_FAILED;
+	count_erased(p, res, count);
+	PQclear(res);
+	if (p->kept == 0)
+		return 0;
+	cli_fail(p->cli, "`payonce parked` shows how to resolve a parked task; "
+	    "let an open one end, or cancel it", "nothing of job %s was purged",
+	    p->job);
+	return EXIT_CODE_FAILED;
+}
+
 /* As purge_batch(), for --task and --customer. */
 static int
 erase_batch(struct purge *p, char **next, int64_t *count)
@@ -139,17 +174,11 @@ erase_batch(struct purge *p, char **next, int64_t *count)
 	    "ELSE ARRAY(SELECT id FROM payonce.generation_task WHERE customer "
 	    "= btrim($2) AND id > $3 ORDER BY id LIMIT 1000) END, $4, $5)", 5,
 	    params);
-	int		 row, rows = PQntuples(res);
+	const int	 rows = PQntuples(res);
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	for (row = 0; row < rows; row++)
-		if (db_text(res, row, "refusal") == NULL)
-			++*count;
-		else if (p->kept++ < REFUSALS_SHOWN)
-			(void)fprintf(stderr, "task %s is not purged: %s\n",
-			    db_text(res, row, "task_id"),
-			    db_text(res, row, "refusal"));
+	count_erased(p, res, count);
 	mem_free(*next);
 	*next = mem_strdup(rows > 0 && p->task == NULL ?
 	    db_text(res, rows - 1, "task_id") : "");
@@ -322,6 +351,9 @@ print_summary(const struct purge *p, long long count, const char *hosts)
 	    p->before == NULL)
 		(void)printf("the content of %lld task%s %s purged\n", erased,
 		    erased == 1 ? "" : "s", p->is_trial ? "would be" : "is");
+	if (p->is_run)
+		(void)printf("the run's name %s free\n", p->is_trial ?
+		    "would be" : "is");
 	if (p->kept > 0)
 		(void)printf("not purged: %lld\n", (long long)p->kept);
 	if (p->with_store && !p->is_trial)
@@ -377,20 +409,21 @@ prepare(struct purge *p, const char *age)
 	int64_t		 id;
 	int		 rc;
 	const int	 modes = (age != NULL) + (p->task != NULL) +
-			    (p->customer != NULL) + p->is_expired;
+			    (p->customer != NULL) + (p->job != NULL) +
+			    p->is_expired;
 
 	if (modes == 0)
-		return cli_usage(cli, "--expired, --task, --customer or "
+		return cli_usage(cli, "--job, --expired, --task, --customer or "
 		    "--older-than is missing");
 	if (modes > 1)
 		return cli_usage(cli, "give only one of --task, --customer, "
-		    "--older-than and --expired");
+		    "--job, --older-than and --expired");
 	if (p->task != NULL && !opts_i64(cli, "--task", p->task, 1, &id))
 		return EXIT_CODE_USAGE;
 	if (cli->conninfo != NULL)
 		return cli_usage(cli, "files are removed as well, so it needs "
 		    "the configuration of this host, -c FILE, and not -d");
-	if ((rc = db_open(cli)) != 0 ||
+	if ((rc = db_open(cli)) != 0 || (rc = opts_job(cli, &p->job)) != 0 ||
 	    (p->is_expired && (rc = prepare_expired(p)) != 0) ||
 	    (age != NULL && (rc = find_before(p, age)) != 0))
 		return rc;
@@ -411,20 +444,22 @@ cmd_purge(struct cli *cli, int argc, char **argv)
 	const struct opt opts[] = {
 		{ "older-than", &age, NULL }, { "dry-run", NULL, &p.is_trial },
 		{ "task", &p.task, NULL }, { "customer", &p.customer, NULL },
-		{ "store", NULL, &p.with_store },
+		{ "job", &p.job, NULL }, { "store", NULL, &p.with_store },
 		{ "expired", NULL, &p.is_expired },
 	};
 	char		*next;
 	int64_t		 count = 0;
 	int		 rc;
 
-	if ((rc = opts_parse(cli, argc, argv, opts, 6, 0, 0)) < 0)
+	if ((rc = opts_parse(cli, argc, argv, opts, 7, 0, 0)) < 0)
 		return opts_status(rc);
 	next = mem_strdup("0");
 	rc = next != NULL ? prepare(&p, age) : EXIT_CODE_FAILED;
 	if (rc == 0 && p.is_expired)
 		rc = expire_all(&p, &count);
-	while (rc == 0 && !p.is_expired && next[0] != '\0')
+	if (rc == 0 && p.job != NULL)
+		rc = erase_job(&p, &count);
+	while (rc == 0 && !p.is_expired && p.job == NULL && next[0] != '\0')
 		rc = age != NULL ? purge_batch(&p, &next, &count) :
 		    erase_batch(&p, &next, &count);
 	if (rc == 0 && !p.is_trial && p.before != NULL)

@@ -202,6 +202,61 @@ BEGIN
 	    p_is_trial, 1000, 'infinity', nullif(p_host, ''));
 END $$;
 
+-- A rerun builds its next request from an upload's id, URL and media type.  If
+-- they changed, a purged call would be bought again, so only they are kept.
+CREATE OR REPLACE FUNCTION payonce.upload_remains(p_value jsonb, p_name text,
+    p_object text) RETURNS jsonb
+LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+	RETURN CASE WHEN jsonb_typeof(p_value) = 'array' THEN '[]'
+	    WHEN jsonb_typeof(p_value) = 'object' THEN (
+		SELECT coalesce(jsonb_object_agg(m.key,
+		    payonce.upload_remains(m.value, m.key, p_object)), '{}')
+		  FROM jsonb_each(p_value) m WHERE p_name <> 'metadata')
+	    WHEN jsonb_typeof(p_value) <> 'string'
+		OR strpos(p_value #>> '{}', p_object) > 0
+		OR p_name ~* '^(object|purpose|status|state|source)$'
+		OR p_name ~* '(type|_at|time)$' THEN p_value
+	    ELSE '"purged"' END;
+END $$;
+
+-- Erases file names and the like from a run's uploads up to that time.
+CREATE OR REPLACE FUNCTION payonce.purge_uploads(p_job bigint,
+    p_until timestamptz) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+DECLARE
+	r	record;
+BEGIN
+	FOR r IN SELECT u.key, u.object, u.response FROM payonce.run_upload u
+		  WHERE u.job_id = p_job AND u.content_at <= p_until FOR UPDATE
+	LOOP
+		BEGIN
+			r.response := payonce.upload_remains(r.response::jsonb, '',
+			    r.object)::text;
+		EXCEPTION WHEN data_exception OR program_limit_exceeded THEN
+			r.response := json_build_object('id', r.object)::text;
+		END;
+		UPDATE payonce.run_upload u
+		   SET response = r.response, content_at = NULL WHERE u.key = r.key;
+	END LOOP;
+END $$;
+
+-- An upload that has expired is replaced by a new one, which has content again.
+CREATE OR REPLACE FUNCTION payonce.upload_replaced() RETURNS trigger
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+	NEW.content_at := now();
+	RETURN NEW;
+END $$;
+
+CREATE OR REPLACE TRIGGER upload_replaced
+    BEFORE UPDATE OF object ON payonce.run_upload FOR EACH ROW
+    EXECUTE FUNCTION payonce.upload_replaced();
+
 -- Erases the content of these tasks.  Their rows stay, so nothing is bought
 -- again and their receipts still match.  refusal is NULL for a purged task.
 CREATE OR REPLACE FUNCTION payonce.purge_content(ids bigint[],
@@ -261,6 +316,60 @@ BEGIN
 	       fault = NULL, detail = NULL
 	 WHERE b.task_id = ANY (v_ids);
 	PERFORM payonce.purge_attachments(v_attachments);
+	-- A task can have used only the uploads before its end.
+	PERFORM payonce.purge_uploads(j.job_id, CASE WHEN EXISTS (
+		SELECT FROM payonce.generation_task o WHERE o.job_id = j.job_id
+		   AND o.purged_at IS NULL) THEN j.at ELSE 'infinity' END)
+	   FROM (SELECT t.job_id, max(t.finished_at) AS at
+		   FROM payonce.generation_task t WHERE t.id = ANY (v_ids)
+		  GROUP BY t.job_id) j
+	  WHERE EXISTS (SELECT FROM payonce.run_upload u
+		WHERE u.job_id = j.job_id AND u.content_at IS NOT NULL);
+END $$;
+
+-- Erases the content of all tasks of a job, or of none; then it returns only
+-- the refusals.  A run also loses its name, its limit and its uploads.  The
+-- rows of its tasks stay, because a receipt without its task would be restored.
+CREATE OR REPLACE FUNCTION payonce.purge_job(job bigint,
+    store boolean DEFAULT false, dry_run boolean DEFAULT false)
+RETURNS TABLE (task_id bigint, refusal text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+DECLARE
+	v_is_run	boolean;
+	v_ids		bigint[];
+BEGIN
+	LOCK TABLE payonce.purge_log IN EXCLUSIVE MODE;
+	-- A gateway locks this row before it opens a request of the run.
+	SELECT j.dedupe_key LIKE 'payonce-run %' INTO v_is_run
+	  FROM payonce.job j WHERE j.id = job FOR UPDATE;
+	IF NOT FOUND AND NOT EXISTS (SELECT FROM payonce.generation_task t
+	    WHERE t.job_id = job) THEN
+		RAISE 'payonce: there is no job %', job
+		    USING ERRCODE = 'no_data_found',
+		    HINT = '`payonce list --runs` lists the runs';
+	END IF;
+	v_ids := ARRAY(SELECT t.id FROM payonce.generation_task t
+	    WHERE t.job_id = job);
+	RETURN QUERY SELECT * FROM payonce.purge_content(v_ids, store, true) c
+	    WHERE c.refusal IS NOT NULL;
+	IF FOUND THEN
+		RETURN;
+	ELSIF EXISTS (SELECT FROM payonce.run_call c
+		JOIN payonce.gateway_lease l ON l.gateway = c.gateway
+	       WHERE c.job_id = job AND c.token IS NOT NULL
+		 AND l.renewed_at > clock_timestamp() - interval '5 seconds') THEN
+		RAISE 'payonce: the run has an open request'
+		    USING ERRCODE = 'object_in_use', HINT = 'wait for it to end';
+	END IF;
+	RETURN QUERY SELECT * FROM payonce.purge_content(v_ids, store, dry_run);
+	IF v_is_run AND NOT dry_run THEN
+		UPDATE payonce.generation_task t SET dedupe_key = NULL
+		 WHERE t.id = ANY (v_ids) AND t.dedupe_key LIKE 'payonce-run %';
+		DELETE FROM payonce.job j WHERE j.id = job;
+	END IF;
 END $$;
 
 CREATE OR REPLACE FUNCTION payonce.refuse_purged(p_ids bigint[]) RETURNS void

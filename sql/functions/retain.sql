@@ -51,6 +51,12 @@ BEGIN
 	 WHERE c.refusal IS NULL;
 	IF NOT p_is_trial AND next_after IS NULL THEN
 		PERFORM payonce.purge_unused_attachments(v_before);
+		-- A run may have uploads and no task.
+		PERFORM payonce.purge_uploads(j.job_id, v_before)
+		   FROM (SELECT DISTINCT u.job_id FROM payonce.run_upload u
+			  WHERE u.content_at <= v_before) j
+		  WHERE NOT EXISTS (SELECT FROM payonce.generation_task o
+			WHERE o.job_id = j.job_id AND o.finished_at IS NULL);
 	END IF;
 EXCEPTION WHEN lock_not_available THEN
 	n := 0;
