@@ -68,15 +68,18 @@ class Bundle:
         for pattern in POSTGRES:
             for path in self.usr.glob(pattern):
                 self.copy(path, home / path.relative_to(self.usr))
-        # The host may have no time zones.  The server starts in the state directory's run/
-        # and works in its pg/, and payonce links ../zoneinfo to this copy.
-        self.copy_tree(self.usr / "share/zoneinfo", f"{home}/zoneinfo")
-        old = b"/usr/share/zoneinfo\0"
+        self.copy_tree(self.usr / "share/zoneinfo", f"{home}/share/zoneinfo")
+        # conda's build reads its files at absolute paths, which are padded with NULs.  The
+        # server starts in the state directory's run/ and works in its pg/, so payonce can
+        # link ../postgresql to this copy.
         for path in (self.top / home / "bin" / name for name in ("postgres", "initdb")):
             data = path.read_bytes()
-            if old not in data:
-                sys.exit(f"pack.py: {path.name} does not name the directory of time zones")
-            path.write_bytes(data.replace(old, b"../zoneinfo".ljust(len(old), b"\0")))
+            for name in b"share", b"share/zoneinfo", b"lib":
+                old = b"/usr/" + name + bytes(64)
+                if old not in data:
+                    sys.exit(f"pack.py: {path.name} does not name /usr/{name.decode()}")
+                data = data.replace(old, (b"../postgresql/" + name).ljust(len(old), b"\0"))
+            path.write_bytes(data)
 
     def add_libraries(self) -> None:
         """Copies what the programs need, and lets each file find it by a relative path."""

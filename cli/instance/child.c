@@ -92,7 +92,7 @@ become(const struct site *s, const char *log_name, int death_signal,
 	if (strcmp(log_name, "postgres") == 0 ||
 	    strcmp(log_name, "initdb") == 0) {
 		reduce_environment();
-		/* A bundle's PostgreSQL reads ../zoneinfo. */
+		/* A bundle's PostgreSQL reads ../postgresql. */
 		if (chdir(s->dir) != 0 || chdir("run") != 0)
 			_exit(EXIT_CODE_FATAL);
 	}

@@ -203,20 +203,23 @@ clear_former(struct site *s)
 	return 0;
 }
 
-/* Records the server, and links the time zones that a bundle's server needs. */
+/* Records the server.  That of a bundle finds its files through the link. */
 static int
 note_server(const struct site *s, const char *bin)
 {
-	char	 link[SITE_PATH_MAX], zones[SITE_PATH_MAX];
+	char	 link[SITE_PATH_MAX], home[SITE_PATH_MAX];
 	char	*old = directory_read(s, "pg.bin");
 	int	 rc = old != NULL && strcmp(old, bin) == 0 ? 0 :
 		    directory_write(s, "pg.bin", bin);
 
 	mem_free(old);
-	(void)unlink(directory_path(s, "zoneinfo", link));
-	(void)snprintf(zones, sizeof(zones), "%s/../zoneinfo", bin);
-	if (access(zones, X_OK) == 0)
-		(void)!symlink(zones, link);
+	(void)unlink(directory_path(s, "postgresql", link));
+	(void)snprintf(home, sizeof(home), "%s/../../../../share/payonce/"
+	    "bundle-id", bin);
+	if (access(home, F_OK) == 0) {
+		(void)snprintf(home, sizeof(home), "%s/..", bin);
+		(void)!symlink(home, link);
+	}
 	return rc;
 }
 

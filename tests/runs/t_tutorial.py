@@ -3,21 +3,32 @@
 
 Each sh block is typed into a shell, and the lines of the next text block must appear in its
 output, in order; "..." matches anything.  PAYONCE_PICTURES=DIR saves the tutorial's pictures.
+
+usage: t_tutorial.py [WHEEL|TARBALL [PEM]]
+
+The default is to install from a checkout.  With a certificate and key for vendor.test, the vendor
+speaks TLS.
 """
 
 import json
 import os
 import pathlib
 import re
+import shutil
 import signal
+import ssl
 import subprocess
 import sys
 
-import rig
-from harness import processes
-from harness.server import Handler
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(1, str(HERE.parent / "instance"))
 
-PAGE = rig.HERE.parents[1] / "doc/TUTORIAL.md"
+import home  # noqa: E402
+from harness import processes  # noqa: E402
+from harness.server import Handler  # noqa: E402
+
+PAGE = home.SOURCES / "doc/TUTORIAL.md"
+WAYS = ".whl", ".tar.xz", "./quickstart"
 STORIES = {"fox": "The fox had never seen snow, and she did not trust it.",
            "owl": "Every night the owl counted the stars, and every night one was missing.",
            "elk": "The old elk knew a path across the river that was on no map.",
@@ -26,14 +37,10 @@ INTERRUPTED = "owl", "bee"
 # The build and the SDK are installed already.  A sleep lasts until a request is in flight.
 PRELUDE = r"""
 exec 2>&1
-sudo() { [ "$1" = apt-get ]; }
-pip() { python -c "import $2"; }
-python3() {
-    [ "$1 $2" = '-m venv' ] && mkdir -p "$3/bin" &&
-        echo "PATH=$3/bin:$SDK:\$PATH" >"$3/bin/activate"
-}
+python3() { "$SDK" "$@" --system-site-packages $VENV; }
+pip() { if [ "$2" = openai ]; then python -c 'import openai'; else command pip "$@" --no-index; fi; }
 sleep() { until rm ~/in-flight 2>/dev/null; do command sleep 0.05; done; }
-cd ~/checkout
+cd ~/download
 """
 
 
@@ -44,7 +51,7 @@ class Storyteller(Handler):
         bill.append((animal, self.path, self.headers["Authorization"]))
         if animal in INTERRUPTED and bill.count(bill[-1]) == 1:
             site.till.gate.clear()
-            (site.top / "in-flight").touch()
+            (site.dir / "in-flight").touch()
             site.till.gate.wait()
         self.reply(200, {
             "id": f"chatcmpl-{len(bill)}", "object": "chat.completion", "created": 1,
@@ -56,8 +63,9 @@ class Storyteller(Handler):
 
 class Terminal:
     def __init__(self):
-        self.shell = site.start("bash", keys=(), XDG_STATE_HOME="", USER="ann", PYTHONUNBUFFERED="1",
-                                SDK=pathlib.Path(python).parent, PATH="/usr/bin:/bin")
+        self.shell = site.start("bash", USER="ann", PYTHONUNBUFFERED="1", PATH="/usr/bin:/bin",
+                                OPENAI_API_KEY=None, SDK=python, PIP_DISABLE_PIP_VERSION_CHECK=1,
+                                VENV="" if way == ".whl" else "--without-pip")
         self.type(PRELUDE)
 
     def type(self, commands):
@@ -89,52 +97,65 @@ def expect(lines, output):
 def take_picture(console, name):
     assert PAGE.with_name(name).is_file() or pictures, f"doc/{name} is missing"
     if pictures:
-        subprocess.run(["node", rig.HERE / "picture.mjs", site.top / "profile", console,
+        subprocess.run(["node", HERE / "picture.mjs", site.dir / "profile", console,
                         pathlib.Path(pictures, name)], check=True)
 
 
 def follow():
-    first = terminal = Terminal()
+    first, second = Terminal(), Terminal()
     output = console = None
     for language, block, picture in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$|^!\[.*?\]\((.*?)\)",
                                                PAGE.read_text()):
         if picture:
             take_picture(console, picture)
         elif language == "python":
-            (site.top / "stories/stories.py").write_text(block)
+            (site.dir / "stories/stories.py").write_text(block)
         elif language == "text":
             expect(block, output)
-        else:
-            if "payonce gateway" in block:
-                processes.wait(lambda: not site.instance(), "the runs' instance to stop")
+        elif not any(other in block for other in WAYS if other != way):
+            terminal = second if "payonce console" in block else first
             output, status = terminal.type(block)
             print(re.sub(r"(?m)^(?=.)", "$ ", block) + output, flush=True)
             assert status == (1 if "payonce-worker" in block else 0), f"exit {status}"
             processes.wait(terminal.is_idle, "the program to end")
             site.till.gate.set()
-            if "payonce gateway" in block:
-                console, terminal = re.search(r"console +(\S+)", output)[1], Terminal()
+            if terminal is second:
+                console = re.search(r"console +(\S+)", output)[1]
 
     assert bill == [(animal, "/v1/chat/completions", "Bearer sk-your-key")
                     for animal in ("fox", "owl", "elk", "bee", "bee")], bill
-    assert {path.stem: path.read_text() for path in site.top.glob("stories/*.txt")} == STORIES
-    assert (site.state / "secrets/openai").exists()
-    processes.send(site.instance(), signal.SIGINT)
-    assert first.read()[1] == 0 and not (site.state / "secrets/openai").exists()
+    assert {path.stem: path.read_text() for path in site.dir.glob("stories/*.txt")} == STORIES
+    assert not (site.state / "secrets/openai").exists()
+    os.kill(processes.children(second.shell.pid)[0], signal.SIGINT)
+    assert second.read()[1] == 0
+    site.await_stop()
 
 
-rig.need(os.access(python := os.environ.get("PAYONCE_SDK_PYTHON", ""), os.X_OK),
-         "PAYONCE_SDK_PYTHON names no Python")
-pictures, bill = os.environ.get("PAYONCE_PICTURES"), []
-site = rig.Rig()
+def serve_tls(pem):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(pem)
+    site.till.serve = lambda request, address: Storyteller(
+        context.wrap_socket(request, server_side=True), address, site.till)
+    site.environment["OPENAI_BASE_URL"] = f"https://vendor.test:{site.till.server_port}/v1"
+
+
+if not os.access(python := os.environ.get("PAYONCE_SDK_PYTHON", ""), os.X_OK):
+    print("SKIP: PAYONCE_SDK_PYTHON names no Python")
+    sys.exit(77)
+pictures, bill, bundle = os.environ.get("PAYONCE_PICTURES"), [], sys.argv[1:2]
+way = next(way for way in WAYS if (bundle or WAYS[-1:])[0].endswith(way))
+site = home.Home(binaries="/none" if bundle else None)
 try:
     signal.signal(signal.SIGALRM, lambda *_: sys.exit("a command does not end"))
     signal.alarm(600)
     site.till.RequestHandlerClass = Storyteller
-    site.state = site.top / ".local/state/payonce/runs"
-    quickstart = processes.directory(site.top / "checkout") / "quickstart"
-    quickstart.write_text("#!/bin/sh\nln -s ../bin build\n")
-    quickstart.chmod(0o755)
+    if sys.argv[2:]:
+        serve_tls(sys.argv[2])
+    processes.directory(site.dir / "download")
+    if bundle:
+        shutil.copy(bundle[0], site.dir / "download")
+    else:
+        site.write("download/quickstart", f"#!/bin/sh\nln -s {home.programs()} build\n").chmod(0o755)
     follow()
 finally:
     site.close()
