@@ -7,7 +7,7 @@ import time
 
 from harness.clients import Order
 from harness.vendor import padding
-from policies import CONTENT_DAYS
+from policies import CAPPED_PRICE, CONTENT_DAYS
 from ways import WAYS
 
 ORDERS_PER_SECOND = 9
@@ -123,6 +123,9 @@ class Traffic:
             patience = round(chance.uniform(0.1, 1), 2) if leaves else None
             self.announce(client, order)
             self.spawn(order, self.follow_new, client, order, patience, chance.expovariate(1 / 8))
+        # These use up the budget, if the others have not.
+        for _ in range(int(self.site.limit / CAPPED_PRICE + 2) * self.site.is_wide):
+            self.place_special("capped", "capped")
 
     def follow_new(self, client, order, patience, delay):
         for _ in range(SAMPLES if order.way == "samples" else 1):

@@ -140,10 +140,12 @@ class Books:
             or self.faults("failover", between=(second["at"] - GRACE, second["at"] + GRACE)))
 
     def samples_wanted(self, tag, at):
-        """A call asks for another sample only if the one before it got a result."""
+        """A call asks for another sample only after a result, and buys none if it gets a repeat."""
         results = [answer for answer in self.of("answer", tag) if answer["state"] == "result"]
-        return 1 + sum(any(result["call"] < call["call"] and call["at"] <= at
-                           for call in self.of("call", tag)) for result in results)
+        contents = [result["content"] for result in results if result["at"] <= at]
+        repeats = len(contents) - len(set(contents))
+        return 1 - repeats + sum(any(result["call"] < call["call"] and call["at"] <= at
+                                     for call in self.of("call", tag)) for result in results)
 
     def is_stranded(self, tag):
         return any(row["is_stranded"] for other in self.orders[tag]["tags"]
