@@ -10,7 +10,7 @@ EXTRA_DIST += doc/BATCH.md doc/BENCHMARKS.md
 EXTRA_DIST += doc/COMPARE.md doc/DESIGN.md doc/PROMISE.md doc/RUNBOOK.md doc/SCALING.md \
 	doc/COSTS.md \
 	doc/API.md doc/GATEWAY.md doc/WEBHOOKS.md doc/openapi.json \
-	doc/DEPLOYMENT.md \
+	doc/DEPLOYMENT.md doc/INSTANCE.md \
 	doc/PURGE.md doc/RUNS.md \
 	doc/TUTORIAL.md doc/tutorial-parked.png doc/tutorial-run.png \
 	doc/PROVIDERS.md doc/UPGRADING.md doc/console.png doc/task-life.svg

@@ -21,6 +21,7 @@ payonce_mock_SOURCES = \
 	mock/mock_record.c \
 	mock/mock_replicate.c \
 	mock/mock_route.c \
+	mock/mock_schema.c \
 	mock/mock_script.c \
 	mock/mock_sound.c \
 	mock/mock_submit.c \

@@ -206,6 +206,7 @@ struct row {
 	bool		 is_background;	/* a response that is polled */
 	int		 count;		/* pictures of an OpenAI answer */
 	char		*upload;	/* the first file of a form, base64 */
+	char		*answer;	/* of a chat, as a JSON string */
 	struct script	*script;	/* NULL: all defaults */
 	char		*script_text;	/* for the ledger file; or NULL */
 	size_t		 poll_count;
@@ -410,6 +411,9 @@ void	 openai_error(struct conn *, int status, const char *text,
 /* mock_chat.c */
 int	 chat_put(struct buf *, const struct row *);
 bool	 chat_route(struct conn *, const char *id);
+
+/* mock_schema.c: "Answer N", or a value of the request's schema; to be freed */
+char	*schema_answer(struct json_object *body, uint64_t seq);
 
 /* mock_file.c: artifact URLs and downloads */
 int	 file_put_url(struct buf *, const struct conn *, struct row *,

@@ -10,6 +10,17 @@
 
 #define CHAT_BODY_MAX	(64 * 1024)
 
+/* A row that was read from the ledger file has no answer of its own. */
+static const char *
+answer_of(const struct row *row)
+{
+	static char plain[40];
+
+	(void)snprintf(plain, sizeof(plain), "\"Answer %llu\"",
+	    (unsigned long long)row->seq);
+	return row->answer != NULL ? row->answer : plain;
+}
+
 static int
 put_response(struct buf *out, const struct row *row)
 {
@@ -29,9 +40,8 @@ put_response(struct buf *out, const struct row *row)
 		    "\"id\":\"msg_%llu\",\"role\":\"assistant\","
 		    "\"status\":\"completed\","
 		    "\"content\":[{\"type\":\"output_text\",\"text\":"
-		    "\"Answer %llu\",\"annotations\":[]}]}",
-		    (unsigned long long)row->seq,
-		    (unsigned long long)row->seq);
+		    "%s,\"annotations\":[]}]}",
+		    (unsigned long long)row->seq, answer_of(row));
 	return rc != 0 ? rc : buf_puts(out, phase == PHASE_ENDED ?
 	    "],\"usage\":{\"input_tokens\":20,\"output_tokens\":10,"
 	    "\"total_tokens\":30}}" : "],\"usage\":null}");
@@ -69,11 +79,11 @@ put_events(struct buf *out, const struct row *row)
 		    "\"object\":\"chat.completion.chunk\",\"model\":\"%s\","
 		    "\"choices\":[{\"index\":0,"
 		    "\"delta\":{\"role\":\"assistant\","
-		    "\"content\":\"Answer %llu\"},"
+		    "\"content\":%s},"
 		    "\"finish_reason\":\"stop\"}],"
 		    "\"usage\":{\"prompt_tokens\":20,\"completion_tokens\":10,"
 		    "\"total_tokens\":30}}\n\ndata: [DONE]\n\n",
-		    n, row->model, n);
+		    n, row->model, answer_of(row));
 	rc = buf_printf(out,
 	    "data: {\"type\":\"response.created\","
 	    "\"response\":{\"id\":\"%s\",\"created_at\":1,\"model\":\"%s\","
@@ -86,9 +96,9 @@ put_events(struct buf *out, const struct row *row)
 	    "\"part\":{\"type\":\"output_text\",\"text\":\"\"}}\n\n"
 	    "data: {\"type\":\"response.output_text.delta\","
 	    "\"item_id\":\"m\",\"output_index\":0,\"content_index\":0,"
-	    "\"delta\":\"Answer %llu\"}\n\n"
+	    "\"delta\":%s}\n\n"
 	    "data: {\"type\":\"response.completed\",\"response\":",
-	    row->request_id, row->model, n);
+	    row->request_id, row->model, answer_of(row));
 	if (rc == 0)
 		rc = put_response(out, row);
 	return rc != 0 ? rc : buf_puts(out, "}\n\n");
@@ -114,10 +124,10 @@ chat_put(struct buf *out, const struct row *row)
 	return buf_printf(out, "{\"id\":\"chatcmpl-%llu\",\"object\":"
 	    "\"chat.completion\",\"created\":%lld,\"model\":\"%s\","
 	    "\"choices\":[{\"index\":0,\"message\":{\"role\":\"assistant\","
-	    "\"content\":\"Answer %llu\",\"refusal\":null},\"logprobs\":null,"
+	    "\"content\":%s,\"refusal\":null},\"logprobs\":null,"
 	    "\"finish_reason\":\"stop\"}],\"usage\":{\"prompt_tokens\":20,"
 	    "\"completion_tokens\":10,\"total_tokens\":30}}", n,
-	    (long long)time(NULL), row->model, n);
+	    (long long)time(NULL), row->model, answer_of(row));
 }
 
 /* A response in the background is asked for again. */

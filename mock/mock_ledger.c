@@ -102,6 +102,7 @@ ledger_close(void)
 		script_free(&ledger_rows[i]->script);
 		mem_free(ledger_rows[i]->script_text);
 		mem_free(ledger_rows[i]->upload);
+		mem_free(ledger_rows[i]->answer);
 		mem_free(ledger_rows[i]);
 	}
 	for (i = 0; i < ledger_by_task.cap; i++)

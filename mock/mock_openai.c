@@ -71,6 +71,8 @@ openai_parse(struct row *row, struct json_object *body, char *error,
 	    json_object_object_get(body, "stream"));
 	row->is_background = row->api == API_RESPONSES && !row->is_stream &&
 	    json_object_get_boolean(json_object_object_get(body, "background"));
+	if (row->api >= API_CHAT && row->answer == NULL)
+		row->answer = schema_answer(body, row->seq);
 	if (json_object_object_get_ex(body, "n", &value) && value != NULL)
 		n = json_object_is_type(value, json_type_int) ?
 		    json_object_get_int64(value) : 0;

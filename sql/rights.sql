@@ -52,7 +52,7 @@ GRANT EXECUTE ON FUNCTION
     payonce.hold(text, text, text), payonce.adopt_found,
     payonce.reconcile,
     payonce.waive(text, text, text, boolean, boolean),
-    payonce.purge_old, payonce.purge_content,
+    payonce.purge_old, payonce.purge_content, payonce.purge_job,
     payonce.purge(timestamptz, text, bigint, boolean)
     TO payonce_operator;
 

@@ -66,7 +66,8 @@ money_cell(struct table *t, const PGresult *res, int row, const char *column)
 	const char	*list = db_text(res, row, column);
 	char		*both = list == NULL ? NULL : mem_printf("%s\n%s", list,
 			    db_text(res, row, "currencies"));
-	char		*currencies = both, *amounts = strsep(&currencies, "\n");
+	char		*currencies = both;
+	char		*amounts = strsep(&currencies, "\n");
 	char		*amount, *currency, money[64];
 	struct buf	 b;
 

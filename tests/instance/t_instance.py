@@ -235,6 +235,21 @@ class Instance(unittest.TestCase):
         self.assertEqual(counts(h.run("job", *program, "tag3")), (0, 1))
         self.assertEqual(len(h.verb("list", "--json").splitlines()), 4)
 
+    def test_the_readme_s_text_batch_and_a_script_need_no_key(self):
+        h = self.enter()
+        h.environment |= {"OPENAI_API_KEY": None, "OPENAI_BASE_URL": None,
+                          "PAYONCE_CONF": h.dir / "a box/payonce.conf"}
+        sandbox = h.start("payonce", "sandbox", "a box")
+        read_until(sandbox, "Ctrl-C")
+        example = re.search(r".*>tickets.csv\n.*", (home.SOURCES / "README.md").read_text())[0]
+        h.paste(example + " --yes")
+        self.assertRegex((h.dir / "triaged/answers.csv").read_text(), "ann,I was charged twice,(billing|tech)")
+        for expected in (0, 1), (1, 0):
+            out = h.verb("run", "try", "--", *ask("hello"))
+            self.assertEqual((counts(out), "Answer" in out), (expected, True))
+        sandbox.terminate()
+        finish(sandbox)
+
     def test_another_major_version(self):
         other = pathlib.Path(os.environ.get("PAYONCE_OTHER_POSTGRES", "/none"))
         if not (other / "bin/postgres").exists():

@@ -33,7 +33,7 @@ def batch_command(number, tags):
     sheet = h.dir / f"rows{number // 10}.csv"
     h.write(sheet.name, (sheet.read_text() if sheet.exists() else "tag\n") + "\n".join([*tags, ""]))
     return ("payonce", "batch", "openai_chat", sheet.name, "--out", sheet.stem, "--real-money", "--yes",
-            "--prompt", "{{tag}}", "--concurrency", 2)
+            "--prompt", "{{tag}}", "--concurrency", 2, "--settings", "settings.conf")
 
 
 def find_victims(role):
@@ -80,6 +80,8 @@ def check(command, tags):
 rng, h, done = random.Random(SEED), home.Home(), collections.Counter()
 roles = [*ROLES, "command", "all", "all", "keeper"]
 parked = 0
+# The mock has no list of stored responses, and a batch would search it for minutes.
+h.write("settings.conf", "provider openai_chat { find { url = {} } }")
 try:
     for number in itertools.count():
         if done.total() == KILLS:

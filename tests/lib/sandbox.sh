@@ -82,6 +82,10 @@ up()
 	"$bin" sandbox "$dir" >"$top/out" 2>&1 &
 	pid=$!
 	wait_for 60 grep -q '^ready' "$top/out"
+	# Tests define their own kinds for chat, and then reload.
+	sed -E '/^provider openai(_chat)? \{/,/^\}/d; /^kind (chat|responses) /d' \
+		"$dir/payonce.conf" >"$top/conf" &&
+		cat "$top/conf" >"$dir/payonce.conf"
 }
 down()
 {

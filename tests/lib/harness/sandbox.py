@@ -83,7 +83,9 @@ def configure(*kinds, lease=60):
     CONF.write_text(re.sub(r"(?m)^gateway .*", "", text) + "".join(kinds))
     run(PAYONCE, "-c", CONF, "reload")
     name = re.search(r"kind (\w+)", kinds[-1])[1]
-    wait(lambda: sql(f"SELECT 1 FROM payonce.host, payonce.kind WHERE kinds ? kind AND kind = '{name}'"))
+    # The sandbox started with a kind "chat" of its own, and with "responses".
+    wait(lambda: sql(f"""SELECT 1 FROM payonce.host, payonce.kind WHERE kinds ? kind AND kind = '{name}'
+        AND (kind NOT IN ('chat', 'responses') OR model IS DISTINCT FROM 'gpt-5.4-mini')"""))
 
 
 class Gateway:
