@@ -28,6 +28,7 @@ struct opening {
 	struct buf		 links;		/* of struct link */
 	char			 names[300];	/* of the worksheets */
 	char			**codes;	/* custom formats by id */
+	int64_t			 last_id;	/* of those */
 	struct buf		 style_ids;	/* of int64_t */
 	bool			 is_in_formats, is_in_styles;
 	bool			 is_in_text, is_phonetic;
@@ -204,6 +205,7 @@ on_style_start(void *arg, const char *name, const char **attributes)
 	o->is_in_formats |= strcmp(name, "numFmts") == 0;
 	o->is_in_styles |= strcmp(name, "cellXfs") == 0;
 	if (o->is_in_formats && strcmp(name, "numFmt") == 0) {
+		o->last_id = id > o->last_id ? id : o->last_id;
 		mem_free(o->codes[id]);
 		if ((o->codes[id] = mem_strndup(xlsx_attribute(attributes,
 		    "formatCode"), strnlen(xlsx_attribute(attributes,
@@ -246,7 +248,7 @@ read_styles(struct opening *o, const char *path)
 		    xlsx_builtin_format(ids[i], b->reading >= XLSX_FORMER_0_7)),
 		    TOO_MANY_STYLES);
 	}
-	for (size_t i = 0; i < FORMAT_IDS; i++)
+	for (int64_t i = 0; i <= o->last_id; i++)
 		mem_free(o->codes[i]);
 	mem_free(o->codes);
 }

@@ -350,6 +350,10 @@ on_end(void *arg, const char *name, bool has_prefix)
 	r->cell.is_phonetic &= strcmp(name, "rPh") != 0;
 	r->cell.is_cut |= r->book->reading == XLSX_FORMER_0_7 && !has_prefix &&
 	    strcmp(name, "t") == 0;
+	/* xlsx2csv 0.8 skipped a text whose element has a prefix. */
+	if (r->book->reading == XLSX_FORMER_0_8 && has_prefix &&
+	    strcmp(name, "t") == 0)
+		buf_reset(&r->stored);
 	if (r->is_in_cell && strcmp(name, "c") == 0) {
 		r->is_in_cell = false;
 		end_cell(r);

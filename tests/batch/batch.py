@@ -57,8 +57,7 @@ class Batch(unittest.TestCase):
         return {p.stem: request_of(p)["prompt"] for p in self.out.glob("*.png")}
 
     def test_every_saved_form_is_the_same_batch(self):
-        files = sorted((HERE / "saved").glob("*sv"))
-        self.assertEqual(len(files), 4)
+        files = [HERE / "saved" / name for name in ("german-1252.csv", "quoted.csv", "utf16.tsv", "utf8.csv")]
         for file in files:
             self.batch(file.read_bytes())
             self.assertEqual(len(self.bought()), 2, file)
@@ -159,9 +158,14 @@ class Batch(unittest.TestCase):
     def test_purged_row_keeps_its_file(self):
         self.batch("prompt\nprivate\n")
         rig.run("purge", "--task", rig.results(self.out)["1"]["task"])
-        self.batch("prompt\nprivate\n", status=1)
-        self.assertIn("purged", rig.results(self.out)["1"]["error"])
+        self.batch("prompt\nprivate\n")
+        self.assertEqual(rig.results(self.out)["1"]["file"], "1.png")
         self.assertEqual((len(self.bought()), self.prompts()), (1, {"1": "private"}))
+        (self.out / "1.png").unlink()
+        self.assertIn("--redo 1 buys", self.batch("prompt\nprivate\n", status=1))
+        self.assertEqual((len(self.bought()), rig.results(self.out)["1"]["status"]), (1, "purged"))
+        self.batch("prompt\nprivate\n", "--redo", "1")
+        self.assertEqual((len(self.bought()), self.prompts()), (2, {"1": "private"}))
 
     def test_purge_keeps_a_batch_whole(self):
         rows = "prompt\nplain\ndropped before a purge\n"

@@ -111,9 +111,13 @@ class Upgrade(unittest.TestCase):
         rig_module.PAYONCE = OLD
         self.addCleanup(setattr, rig_module, "PAYONCE", NEW)
         self.addCleanup(rig.env.update, PAYONCE_CONF=rig.env.pop("PAYONCE_CONF"))
+        rig.bought.clear()
         for out in "claude", "bedrock", "mistral":
-            run(out, "-d", f"host={rig.dir}/state/run user=payonce dbname=payonce")
-            self.assertEqual(rig.bought, [])
+            kind, data, args, _ = BATCHES[out]
+            rig.write("rows", data)
+            rig.run("-d", f"host={rig.dir}/state/run user=payonce dbname=payonce",
+                    "batch", kind, "rows", "--out", out, "--yes", *args)
+        self.assertEqual(rig.bought, [])
 
     def test_purged_and_misread_rows_beside_a_new_one(self):
         data = table(["text"], ["say:new"], [(2134, "00000")], ["say:a"])
@@ -148,6 +152,31 @@ class Upgrade(unittest.TestCase):
         ask("queued", data, kind="held")
         self.assertEqual(rig.sql("SELECT string_agg(input #>> '{messages,0,content}', ' ') FROM "
                                  "payonce.generation_task WHERE kind = 'held' AND status <> 'CANCELED'"), "02134")
+
+
+class Defaults(unittest.TestCase):
+    def test_gemini_answers_in_text_unless_the_batch_is_older(self):
+        own, paths = rig_module.Rig(), []
+
+        class Noting(Talker):
+            def route(self, _, body):
+                paths.extend(re.findall("/models/(.*):", self.path))
+                return super().route(rig, body)
+
+        def models(program, out, rows):
+            rig_module.PAYONCE = program
+            own.write("rows", "text\n" + rows)
+            paths.clear()
+            own.run("batch", "gemini", "rows", "--out", out, "--yes", "--real-money", *TEXT)
+            return ["banana" in model for model in paths]
+
+        self.addCleanup(setattr, rig_module, "PAYONCE", NEW)
+        own.vendor.RequestHandlerClass, own.env["GEMINI_API_KEY"] = Noting, "not-a-key"
+        own.write("loopback.conf", f'provider gemini {{ base = "{own.base}" }}')
+        self.assertEqual(models(OLD, "old", "a\n"), [True])
+        self.assertEqual(models(NEW, "old", "a\nb\n"), [True])
+        self.assertEqual(models(NEW, "new", "a\n"), [False])
+        self.assertEqual(models(NEW, "new", "a\nb\n"), [False])
 
 
 unittest.main()

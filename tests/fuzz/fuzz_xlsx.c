@@ -3,8 +3,9 @@
  *
  * The input is the XML of a sheet, of its styles and of its shared strings,
  * separated by form feeds, and is put into an archive.  One that begins with
- * "PK" is the archive itself.  Every reading either says why it fails, or gives
- * UTF-8 in which the CSV reader finds rows in ascending order.
+ * "PK" is the archive itself, and one that begins with "=" a cell's value and
+ * format.  Every reading either says why it fails, or gives UTF-8 in which the
+ * CSV reader finds rows in ascending order.
  */
 #include <sys/mman.h>
 
@@ -32,17 +33,14 @@ const struct fuzz_outcome fuzz_outcomes[] = {
 };
 
 #define HEAD	"<w><sheetData><row><c t='s'><v>0</v></c></row>"
-#define STYLED(code, value)						\
-	HEAD "<row><c s='0'><v>" value "</v></c></row></sheetData></w>\f" \
-	"<s><numFmts><numFmt numFmtId='164' formatCode='" code "'/></numFmts>" \
-	"<cellXfs><xf numFmtId='164'/></cellXfs></s>\f<s><si><t>a</t></si></s>"
 
 static const char *const seeds[] = {
-	STYLED("#,##0.00\\ \"USD\";[Red]-0", "19.989999999999998"),
-	STYLED("[$CHF-807] General_)* ", "-7.5E-20"),
-	STYLED("000\\-00-0000", "1234567"),
-	STYLED("[h]:mm:ss.00", "-1.5104"),
-	STYLED("d/m/yy h:mm AM/PM", "46085.3333"),
+	"=19.989999999999998\f#,##0.00\\ \"USD\";[Red]-0",
+	"=-7.5E-20\f[$CHF-807] General_)* ",
+	"=1234567\f000\\-00-0000",
+	"=-1.5104\f[h]:mm:ss.00",
+	"=46085.3333\fd/m/yy h:mm AM/PM",
+	"=_x000D__xD83D__xDE00_\f\"年\"0,,%",
 	HEAD "<row r='3' hidden='1'><c r='A3' t='inlineStr'><is><r><t>\"_x000D_"
 	"</t></r><r><t>_xD83D__xDE00_</t></r><rPh><t>b</t></rPh></is></c>"
 	"<c t='b'><v>1</v></c><c t='d'><v>2026-03-04T08:00:00</v></c></row>"
@@ -100,13 +98,34 @@ pack(const char *text, size_t len, char *ret, size_t cap)
 
 static char	archive[2 * FUZZ_INPUT_MAX];
 
+static size_t
+pack_cell(const char *text, size_t len)
+{
+	static char	 xml[FUZZ_INPUT_MAX];
+	char		 cell[600];
+	const char	*code;
+	char		*rest = cell;
+
+	(void)snprintf(cell, sizeof(cell), "%.*s", (int)len, text);
+	for (char *s = cell; *s != '\0'; s++)
+		if (strchr("<&'", *s) != NULL || (*s < ' ' && *s != '\f'))
+			*s = '0';
+	text_clean(cell, strlen(cell));
+	(void)strsep(&rest, "\f");
+	code = rest != NULL ? strsep(&rest, "\f") : "";
+	(void)snprintf(xml, sizeof(xml), HEAD "<row><c s='0'><v>%s</v></c>"
+	    "</row></sheetData></w>\f<s><numFmts><numFmt numFmtId='164' "
+	    "formatCode='%s'/></numFmts><cellXfs><xf numFmtId='164'/></cellXfs>"
+	    "</s>\f<s><si><t>a</t></si></s>", cell, code);
+	return pack(xml, strlen(xml), archive, sizeof(archive));
+}
+
 void
 fuzz_seed(void)
 {
 	for (size_t i = 0; i < sizeof(seeds) / sizeof(seeds[0]); i++)
 		fuzz_add(seeds[i], strlen(seeds[i]));
-	fuzz_add(archive, pack(seeds[0], strlen(seeds[0]), archive,
-	    sizeof(archive)));
+	fuzz_add(archive, pack_cell(seeds[0] + 1, strlen(seeds[0] + 1)));
 }
 
 static void
@@ -155,7 +174,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	int		 fd = memfd_create("xlsx", 0);
 
 	if (len < 2 || memcmp(bytes, "PK", 2) != 0) {
-		len = pack(bytes, len, archive, sizeof(archive));
+		len = len > 0 && *bytes == '=' ? pack_cell(bytes + 1, len - 1) :
+		    pack(bytes, len, archive, sizeof(archive));
 		bytes = archive;
 	}
 	if (fd == -1 || fd_write_all(fd, bytes, len) != 0)
