@@ -85,6 +85,9 @@ struct retry_options {
 };
 
 int	 retry_job(struct cli *, const char *job, const struct retry_options *);
+/* cmd/retry_parked.c: shows what is at risk on out, and asks; an exit code */
+int	 parked_retry(struct cli *, const char *job,
+	    const struct retry_options *, FILE *out);
 
 /* wait.c */
 

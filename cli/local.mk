@@ -24,7 +24,6 @@ libcli_a_SOURCES = \
 	cli/batch/kept.c \
 	cli/batch/key.c \
 	cli/batch/output.c \
-	cli/batch/parked.c \
 	cli/batch/prompt.c \
 	cli/batch/rows.c \
 	cli/batch/settings.c \
@@ -45,6 +44,7 @@ libcli_a_SOURCES = \
 	cli/cmd/reconcile.c \
 	cli/cmd/resolve.c \
 	cli/cmd/retry.c \
+	cli/cmd/retry_parked.c \
 	cli/cmd/server.c \
 	cli/cmd/show.c \
 	cli/cmd/status.c \
@@ -87,6 +87,9 @@ libcli_a_SOURCES = \
 	cli/money/import.h \
 	cli/money/merge.c \
 	cli/money/merge.h \
+	cli/run/again.c \
+	cli/run/choices.c \
+	cli/run/closing.c \
 	cli/run/command.c \
 	cli/run/own.c \
 	cli/run/own.h \
@@ -95,6 +98,8 @@ libcli_a_SOURCES = \
 	cli/run/run.h \
 	cli/run/sdks.c \
 	cli/run/sdks.h \
+	cli/run/variables.c \
+	cli/run/watcher.c \
 	cli/sandbox/demo.c \
 	cli/sandbox/files.c \
 	cli/sandbox/sandbox.c \
@@ -113,6 +118,13 @@ libcli_a_SOURCES = \
 	cli/try/try.c \
 	cli/try/try.h
 libcli_a_CFLAGS = $(AM_CFLAGS) $(PQ_CFLAGS)
+
+nodist_libcli_a_SOURCES = cli/run/sdks_shipped.c
+cli/run/sdks_shipped.c: $(dist_sysconf_providers_DATA) tools/sdks2c
+	$(AM_V_GEN)$(MKDIR_P) cli/run && (cd $(srcdir) && \
+	    sh tools/sdks2c $(dist_sysconf_providers_DATA)) > $@.tmp && mv $@.tmp $@
+CLEANFILES += cli/run/sdks_shipped.c
+EXTRA_DIST += tools/sdks2c
 
 bin_PROGRAMS += payonce
 payonce_SOURCES = cli/main.c

@@ -28,11 +28,22 @@ static const struct verb verbs[] = {
 	    "points its SDKs at the gateway, which replays the calls made "
 	    "under NAME\n"
 	    "--limit USD      a hard limit over all attempts; none removes it\n"
+	    "--redo TASK      gives up that answer, or the last; it is bought "
+	    "anew\n"
+	    "--retry-parked   buys the parked calls again; it asks, unless "
+	    "--yes is given\n"
+	    "--new-address replay|buy  if an account's base URL has changed\n"
+	    "--keep VARIABLE  leaves it alone, and its vendor unprotected\n"
 	    "--key-file FILE  has a client key, as does PAYONCE_KEY\n"
 	    "--real-money     without a service, with the vendors' keys in the "
 	    "environment;\n"
 	    "                 takes --state DIR, --settings FILE, "
-	    "--concurrency N,\n                 --estimate USD\n" },
+	    "--concurrency N,\n                 --estimate USD, and\n"
+	    "--rebuy-below USD  lets the program's retry buy a lost call again "
+	    "if it costs\n                 less, up to --rebuy-total USD "
+	    "(default: 2)\n"
+	    "--pass PATH      forwards a path that is not served, "
+	    "unprotected\n" },
 	{ "enqueue", cmd_enqueue,
 	    "KIND [JSON | @FILE | -] [--model M] [--dedupe KEY]\n"
 	    "        [--priority N] [--at TIME] [--job N] [--after ID,ID]\n"

@@ -3,8 +3,11 @@
  */
 #include <string.h>
 
+#include "common/conf/runs.h"
 #include "console/console.h"
 #include "sql/queries.h"
+
+enum { LABELS_MAX = 1 << 16 };
 
 static const char	sums_sql[] =
     "SELECT currency, count(*) FILTER (WHERE is_replay) AS replays, "
@@ -24,6 +27,37 @@ run_find(struct page *p, const char *job)
 	return NULL;
 }
 
+/* Why the latest attempt bought calls although it left older answers unused. */
+static void
+explain_miss(struct page *p, const char *job)
+{
+	struct buf	 labels;
+	PGresult	*res;
+
+	buf_init(&labels, LABELS_MAX);
+	(void)conf_put_labels(p->console->conf, &labels);
+	res = html_query(p, "SELECT task, old_task, unused, path, "
+	    "coalesce(old, '(absent)') AS old, coalesce(new, '(absent)') AS "
+	    "new FROM payonce.run_difference($1, NULL, string_to_array($2, "
+	    "' '))", 2, (const char *[]){ job, buf_text(&labels) });
+	buf_done(&labels);
+	for (int i = 0; i < PQntuples(res); i++) {
+		html_put(p, "<p>A rerun bought calls and left %s unused. "
+		    "<a href=\"/task/%s\">#%s</a> differs from <a href=\"/task/"
+		    "%s\">#%s</a> ", db_text(res, i, "unused"), db_text(res, i,
+		    "task"), db_text(res, i, "task"), db_text(res, i,
+		    "old_task"), db_text(res, i, "old_task"));
+		if (db_text(res, i, "path") == NULL)
+			html_put(p, "in its address, its path, a header, or "
+			    "the order within a schema.</p>");
+		else
+			html_put(p, "at <code>%s</code>:</p><pre>before  %s\n"
+			    "now     %s</pre>", db_text(res, i, "path"),
+			    db_text(res, i, "old"), db_text(res, i, "new"));
+	}
+	PQclear(res);
+}
+
 void
 run_savings(struct page *p, const char *job)
 {
@@ -40,6 +74,7 @@ run_savings(struct page *p, const char *job)
 		    db_i64(res, i, "attempts", 0) == 1 ? "" : "s");
 	}
 	PQclear(res);
+	explain_miss(p, job);
 }
 
 static void

@@ -1,10 +1,10 @@
 /*
  * header.c - which HTTP headers pass through the gateway.
  */
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "common/num.h"
 #include "gateway/gateway.h"
 
 static const char *const key_headers[] = { "Authorization", "x-api-key",
@@ -63,9 +63,12 @@ header_marks_retry(struct evhttp_request *request)
 			    "x-stainless-retry-count");
 	const char	*aws = header_find(request, "amz-sdk-request");
 
-	return (count != NULL && *count >= '1' && *count <= '9') ||
-	    (aws != NULL && (aws = strstr(aws, "attempt=")) != NULL &&
-	    strtol(aws + 8, NULL, 10) > 1);
+	if (count != NULL)
+		return num_take(&count) > 0;
+	if (aws == NULL || (aws = strstr(aws, "attempt=")) == NULL)
+		return false;
+	aws += strlen("attempt=");
+	return num_take(&aws) > 1;
 }
 
 bool

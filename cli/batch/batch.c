@@ -300,7 +300,9 @@ run(struct batch *b, struct options *o, bool is_real)
 	    (rc = retry_job(b->cli, b->job, &o->order)) != 0)
 		return rc;
 	if (o->retries_parked && b->job[0] != '\0' &&
-	    (rc = parked_retry(b, &o->order)) != 0)
+	    (rc = parked_retry(b->cli, b->job, &(struct retry_options){
+	    o->order.actor, "batch --retry-parked", o->order.is_yes,
+	    o->order.is_dry }, b->cli->is_json ? stderr : stdout)) != 0)
 		return rc;
 	if (o->order.is_dry || o->is_detached)
 		return print_order(b, &q);

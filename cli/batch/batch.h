@@ -236,9 +236,6 @@ int	settings_apply(struct batch *, const struct buf *settings, struct row *,
 struct instance;
 int	follow_batch(struct batch *, const struct instance *real);
 
-/* parked.c: shows what the parked rows may have cost, asks, and resumes them */
-int	parked_retry(struct batch *, const struct retry_options *);
-
 /* output.c */
 
 struct output {

@@ -14,6 +14,7 @@
 
 #include "cli/cli.h"
 #include "cli/instance/message.h"
+#include "cli/run/sdks.h"
 #include "common/conf/conf.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
@@ -279,8 +280,8 @@ put_gateway(const struct plan *p, struct buf *text)
 		return 0;
 	if (s->gateway_port == 0)
 		s->gateway_port = site_find_port(GATEWAY_PORT);
-	return buf_printf(text, "gateway { listen = \"127.0.0.1:%d\" }\n",
-	    s->gateway_port) == 0 ? 0 : EXIT_CODE_FAILED;
+	return buf_printf(text, "gateway { listen = \"127.0.0.1:%d\"  "
+	    "owner = you }\n", s->gateway_port) == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
 /* libpq's variables could lead payonced to another database. */
@@ -323,8 +324,9 @@ plan_begin(struct plan *p, struct buf *request, bool is_batch,
 	    (rc = put_head(p, &text)) == 0 &&
 	    (rc = write_and_load(p, &text, settings != NULL ? "correct the "
 	    "file given to --settings" : "correct settings.conf in that "
-	    "directory, or give --settings FILE", &p->conf)) == 0 &&
-	    (rc = put_gateway(p, &text)) == 0 &&
+	    "directory, or give --settings FILE", &p->conf)) == 0)
+		sdks_add(p->conf);
+	if (rc == 0 && (rc = put_gateway(p, &text)) == 0 &&
 	    (rc = put_decision(p, &text)) == 0)
 		rc = add_vendors(p, &p->request, &text, ret_vendors);
 	buf_done(&text);

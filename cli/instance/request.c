@@ -98,8 +98,9 @@ instance_load_conf(const struct instance *o, const char *settings)
 		settings = old;
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	buf_init(&text, MESSAGE_MAX);
-	if (providers != NULL && buf_printf(&text, "%s\ndatabase = none\n",
-	    settings != NULL ? settings : "") == 0 &&
+	if (providers != NULL && buf_printf(&text, "%s\ndatabase = none\n"
+	    "worker_path = /proc/self/exe\n", settings != NULL ? settings :
+	    "") == 0 &&
 	    site_put_providers(providers, &text) == 0 &&
 	    fd_write_all(fd, buf_head(&text), buf_left(&text)) == 0)
 		(void)conf_load(path, &conf, &error);
@@ -144,6 +145,18 @@ add_environment(struct buf *m)
 	return is_added;
 }
 
+/* The settings or a provider file may name the variables of another vendor. */
+static void
+learn_variables(const struct instance *o, const struct buf *m)
+{
+	struct conf	*conf = instance_load_conf(o, message_get(m,
+			    "settings"));
+
+	if (conf != NULL)
+		sdks_add(conf);
+	conf_free(&conf);
+}
+
 int
 request_make(const struct cli *cli, const struct instance *o, struct buf *ret)
 {
@@ -163,8 +176,10 @@ request_make(const struct cli *cli, const struct instance *o, struct buf *ret)
 	    !message_add(ret, "concurrency", o->concurrency) ||
 	    !message_add(ret, "estimate", o->estimate) ||
 	    !add_file(cli, ret, "key", o->key_file) ||
-	    !add_file(cli, ret, "settings", o->settings) ||
-	    !add_environment(ret) || !add_decision(o, ret))
+	    !add_file(cli, ret, "settings", o->settings))
+		return EXIT_CODE_FAILED;
+	learn_variables(o, ret);
+	if (!add_environment(ret) || !add_decision(o, ret))
 		return EXIT_CODE_FAILED;
 	if (o->provider != NULL || message_get(ret, "vendor") != NULL)
 		return 0;

@@ -32,8 +32,9 @@ become(const struct cli *cli, char **argv, const sigset_t *mask, pid_t parent)
 }
 
 int
-command_run(const struct cli *cli, char **argv)
+command_run(struct attempt *a, char **argv, bool *ret_is_killed)
 {
+	const struct cli	*cli = a->cli;
 	static const int	 passed[] = { SIGHUP, SIGINT, SIGQUIT, SIGTERM,
 				    SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH };
 	const struct timespec	 now = { 0 };
@@ -53,12 +54,21 @@ command_run(const struct cli *cli, char **argv)
 		become(cli, argv, &before, parent);
 	if (pid == -1)
 		cli_fail(cli, NULL, "fork: %s", strerror(errno));
-	while (pid != -1 && waitpid(pid, &status, WNOHANG) == 0)
+	else
+		watcher_start(a);
+	*ret_is_killed = false;
+	while (pid != -1 && waitpid(pid, &status, WNOHANG) == 0) {
+		if (sigwaitinfo(&set, &info) <= 0 || info.si_signo == SIGCHLD)
+			continue;
+		*ret_is_killed |= info.si_signo == SIGTERM ||
+		    info.si_signo == SIGINT;
 		/* The terminal sends its keys to the command as well. */
-		if (sigwaitinfo(&set, &info) > 0 && info.si_signo != SIGCHLD &&
-		    (info.si_code != SI_KERNEL || (info.si_signo == SIGHUP &&
-		    getsid(0) == parent)))
+		if (info.si_code != SI_KERNEL || (info.si_signo == SIGHUP &&
+		    getsid(0) == parent))
 			(void)kill(pid, info.si_signo);
+	}
+	*ret_is_killed |= pid != -1 && WIFSIGNALED(status);
+	watcher_stop(a);
 	/* One that ended the command must not suppress the closing line. */
 	while (sigtimedwait(&set, &info, &now) > 0)
 		continue;

@@ -11,10 +11,16 @@
 
 enum { REPORT_MAX = 1 << 20, TIMEOUT_S = 30, PREFIX_MAX = 256 };
 
-static struct jtext
-member(const struct attempt *a, const char *name)
+struct jtext
+report_member(const struct attempt *a, const char *path)
 {
-	return jtext_child(jtext_of(&a->report), name);
+	return json_at(jtext_of(&a->report), path);
+}
+
+bool
+report_is_old(const struct attempt *a)
+{
+	return report_member(a, "refused").at == NULL;
 }
 
 static CURLcode
@@ -33,18 +39,16 @@ transfer(struct attempt *a, const char *url, bool is_put, struct buf *body)
 	return code;
 }
 
-bool
-report_fetch(struct attempt *a, const char *limit, bool is_final)
+static bool
+fetch(struct attempt *a, const char *query, bool is_put)
 {
-	char		*url = mem_printf("%s%s%s", a->url, limit != NULL ?
-			    "?limit=" : is_final ? "?settled" : "",
-			    limit != NULL ? limit : "");
+	char		*url = mem_printf("%s%s", a->url, query);
 	struct buf	 body;
 	CURLcode	 code;
 
 	buf_init(&body, REPORT_MAX);
 	a->status = 0;
-	code = transfer(a, url, limit != NULL, &body);
+	code = transfer(a, url, is_put, &body);
 	buf_done(&a->report);
 	buf_init(&a->report, REPORT_MAX);
 	if (jtext_clean(buf_text(&body), buf_left(&body), &a->report) != 0)
@@ -53,13 +57,25 @@ report_fetch(struct attempt *a, const char *limit, bool is_final)
 	    "this is no gateway that knows runs", sizeof(a->error));
 	buf_reset(&body);
 	if (code == CURLE_OK && a->status != 404 &&
-	    jtext_type(member(a, "message")) == JTEXT_STRING &&
-	    jtext_put_text(member(a, "message"), &body) == 0)
+	    jtext_type(report_member(a, "message")) == JTEXT_STRING &&
+	    jtext_put_text(report_member(a, "message"), &body) == 0)
 		(void)strlcpy(a->error, buf_text(&body), sizeof(a->error));
 	buf_done(&body);
 	mem_free(url);
 	return a->status == 200 &&
-	    jtext_type(member(a, "accounts")) == JTEXT_ARRAY;
+	    jtext_type(report_member(a, "accounts")) == JTEXT_ARRAY;
+}
+
+bool
+report_get(struct attempt *a, const char *query)
+{
+	return fetch(a, query, false);
+}
+
+bool
+report_put(struct attempt *a, const char *query)
+{
+	return fetch(a, query, true);
 }
 
 /* An account's own prefix is preferred where its key serves several. */
@@ -69,7 +85,7 @@ report_prefix(const struct attempt *a, const char *vendor)
 	struct jtext_iter	 it;
 	struct jtext		 account, prefix = { 0 };
 
-	jtext_iter_init(&it, member(a, "accounts"));
+	jtext_iter_init(&it, report_member(a, "accounts"));
 	while (!jtext_is(prefix, vendor) &&
 	    jtext_iter_next(&it, NULL, &account))
 		if (jtext_is(jtext_child(account, "key"), vendor))
@@ -95,7 +111,7 @@ report_openai_path(const struct attempt *a, char *ret, size_t cap)
 		(void)snprintf(ret, cap, "/%s%s", name, collides ? "" : "/v1");
 		return true;
 	}
-	jtext_iter_init(&it, member(a, "accounts"));
+	jtext_iter_init(&it, report_member(a, "accounts"));
 	while (jtext_iter_next(&it, NULL, &account)) {
 		const struct jtext	 has_chat = jtext_child(account,
 					    "has_chat");
@@ -110,62 +126,4 @@ report_openai_path(const struct attempt *a, char *ret, size_t cap)
 		json_copy(prefix, name, sizeof(name));
 	(void)snprintf(ret, cap, "/%s", name);
 	return chats > 0;
-}
-
-static int64_t
-count_of(const struct attempt *a, const char *name)
-{
-	const int64_t	 n = json_count(member(a, name));
-
-	return n > 0 ? n : 0;
-}
-
-static void
-put_money(const struct attempt *a, const char *word, struct buf *out)
-{
-	struct jtext_iter	 it;
-	struct jtext		 key, sum;
-	char			 money[96];
-	int			 n = 0;
-
-	jtext_iter_init(&it, member(a, word));
-	while (it.is_object && jtext_iter_next(&it, &key, &sum)) {
-		char	*amount = NULL, *currency = NULL;
-
-		if (jtext_dup_text(sum, &amount) == 0 &&
-		    jtext_dup_text(key, &currency) == 0) {
-			words_money(amount, currency, money, sizeof(money));
-			(void)buf_printf(out, "%s%s", n++ > 0 ? " + " : "",
-			    money);
-		}
-		mem_free(amount);
-		mem_free(currency);
-	}
-	(void)buf_printf(out, "%s %s", n == 0 ? "$0.00" : "", word);
-}
-
-void
-report_print(const struct attempt *a)
-{
-	struct buf	 line;
-
-	if (a->cli->is_json) {
-		(void)fprintf(stderr, "%s\n", buf_text(&a->report));
-		return;
-	}
-	buf_init(&line, REPORT_MAX);
-	(void)buf_printf(&line, "payonce: run %s: %lld replayed, ", a->name,
-	    (long long)count_of(a, "replayed"));
-	put_money(a, "saved", &line);
-	(void)buf_printf(&line, "; %lld bought, ", (long long)count_of(a,
-	    "bought"));
-	put_money(a, "spent", &line);
-	if (count_of(a, "unpriced") > 0)
-		(void)buf_printf(&line, "; %lld without a price",
-		    (long long)count_of(a, "unpriced"));
-	if (count_of(a, "parked") > 0)
-		(void)buf_printf(&line, "; %lld with an unknown outcome, see "
-		    "`payonce parked`", (long long)count_of(a, "parked"));
-	(void)fprintf(stderr, "%s\n", buf_text(&line));
-	buf_done(&line);
 }

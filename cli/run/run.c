@@ -20,10 +20,8 @@
 #include "common/conf/conf.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
-#include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "common/text.h"
-#include "provider/json.h"
 
 enum { KEY_MAX = 4096, START_MS = 5000, OWN_START_MS = 60000, TICK_MS = 20 };
 
@@ -77,7 +75,8 @@ find_gateway(struct attempt *a, const char *key_file)
 				    { "PAYONCE_KEY" } };
 	size_t			 len;
 
-	if (a->cli->conninfo != NULL)
+	if (a->cli->conninfo != NULL && (!a->choices.retries_parked ||
+	    sdk_variable(names[0]) == NULL))
 		return cli_usage(a->cli, "-d names no gateway; give -c FILE, "
 		    "or set PAYONCE_GATEWAY");
 	if (key_file != NULL && !read_key(a, key_file)) {
@@ -118,7 +117,7 @@ bypass_proxy(const struct attempt *a)
 
 /* A user of the gateway may have a client key in an SDK's variable. */
 static bool
-try_sdk_keys(struct attempt *a, const char *limit)
+try_sdk_keys(struct attempt *a)
 {
 	const char	*key, *url;
 
@@ -132,7 +131,7 @@ try_sdk_keys(struct attempt *a, const char *limit)
 			continue;
 		mem_free(a->key);
 		if ((a->key = mem_strdup(key)) != NULL &&
-		    report_fetch(a, limit, false))
+		    report_get(a, ""))
 			return true;
 	}
 	return false;
@@ -156,7 +155,7 @@ serves_all(const struct attempt *a, const char *vendors)
 
 /* vendors: what our own instance is about to serve; NULL without one. */
 static int
-begin(struct attempt *a, const char *limit, const char *vendors)
+begin(struct attempt *a, const char *vendors)
 {
 	const struct mono	 deadline = mono_add_ms(mono_now(),
 				    vendors != NULL ? OWN_START_MS : START_MS);
@@ -165,18 +164,20 @@ begin(struct attempt *a, const char *limit, const char *vendors)
 
 	if (!has_key)
 		a->key = mem_strdup(DEFAULT_KEY);
+	(void)snprintf(a->id, sizeof(a->id), "%08x%08x", arc4random(),
+	    arc4random());
 	buf_init(&name, 3 * strlen(a->name) + 1);
 	if (a->origin != NULL && codec_put_percent(&name, a->name,
 	    strlen(a->name), CODEC_COMPONENT) == 0)
-		a->url = mem_printf("%s/run/%s/%08x%08x", a->origin,
-		    buf_text(&name), arc4random(), arc4random());
+		a->url = mem_printf("%s/run/%s/%s", a->origin, buf_text(&name),
+		    a->id);
 	buf_done(&name);
 	if (a->origin == NULL || a->url == NULL || a->key == NULL)
 		return EXIT_CODE_FAILED;
 	bypass_proxy(a);
 	do {
-		if (report_fetch(a, limit, false) ? vendors == NULL ||
-		    serves_all(a, vendors) : !has_key && try_sdk_keys(a, limit))
+		if (report_get(a, "") ? vendors == NULL ||
+		    serves_all(a, vendors) : !has_key && try_sdk_keys(a))
 			return 0;
 	} while ((a->status == 0 || a->status == 200 || a->status == 503) &&
 	    mono_left_ms(deadline) > 0 && poll(NULL, 0, TICK_MS) == 0);
@@ -193,55 +194,27 @@ begin(struct attempt *a, const char *limit, const char *vendors)
 	return EXIT_CODE_FAILED;
 }
 
-/* The path that this SDK gets; false if it is not redirected. */
-static bool
-path_for(const struct attempt *a, const struct sdk *s, bool is_own, char *ret,
-    size_t cap)
+/* A service's provider files may name the variables of further vendors. */
+static void
+learn_sdks(struct attempt *a)
 {
-	const struct jtext	 prefix = report_prefix(a, s->vendor);
-
-	/* A shared instance may also have the keys of other runs. */
-	if (s->urls[0] == NULL || (is_own && sdk_variable(s->keys) == NULL))
-		return false;
-	if (strcmp(s->vendor, "openai") == 0)
-		return report_openai_path(a, ret, cap);
-	ret[0] = '/';
-	json_copy(prefix, ret + 1, cap - 1);
-	return prefix.at != NULL;
+	if (a->own == NULL && !report_is_old(a) && report_get(a, "?sdks"))
+		sdks_add_json(report_member(a, "sdks"));
 }
 
 static int
-export_variables(const struct attempt *a, bool is_own)
+run_command(struct attempt *a, char **argv)
 {
-	const char	*kept;
-	char		 path[128], *url;
-	int		 rc = setenv("PAYONCE_RUN_URL", a->url, 1) |
-			    setenv("PAYONCE_KEY", a->key, 1);
+	bool		 is_killed;
+	const int	 status = command_run(a, argv, &is_killed);
 
-	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
-		if (path_for(a, s, is_own, path, sizeof(path))) {
-			url = mem_printf("%s%s", a->url, path);
-			rc |= url != NULL ? sdk_redirect(s, url, a->key) : -1;
-			mem_free(url);
-		} else if ((kept = sdk_variable(s->keys)) != NULL &&
-		    !text_is_same(getenv(kept), a->key))
-			(void)fprintf(stderr, "payonce: warning: %s stays with "
-			    "the command, and its calls are not protected: "
-			    "%s\n", kept, s->urls[0] == NULL ? "its SDK reads "
-			    "no base URL from the environment" : "the gateway "
-			    "does not serve that vendor");
-	if (rc != 0)
-		cli_fail(a->cli, NULL, "out of memory");
-	return rc == 0 ? 0 : EXIT_CODE_FAILED;
-}
-
-static int
-finish(struct attempt *a, int status)
-{
 	if (status == -1)
 		return EXIT_CODE_FAILED;
-	if (report_fetch(a, NULL, true))
-		report_print(a);
+	/* The signal has reached only the command's first process. */
+	if (is_killed && !report_is_old(a))
+		(void)report_put(a, "?killed");
+	if (report_get(a, "?settled"))
+		closing_print(a, status != 0);
 	else
 		(void)fprintf(stderr, "payonce: run %s: its cost is not known: "
 		    "%s\n", a->name, a->error);
@@ -254,29 +227,49 @@ finish(struct attempt *a, int status)
 }
 
 static int
-check_words(const struct cli *cli, const char *name, const char *limit)
+check_words(const struct attempt *a, const struct own *instance, bool is_own,
+    const char *key_file)
 {
-	if (!text_is_run_name(name))
-		return cli_usage(cli, "NAME must be 1 to %d bytes of UTF-8 "
+	if (!text_is_run_name(a->name))
+		return cli_usage(a->cli, "NAME must be 1 to %d bytes of UTF-8 "
 		    "without control characters, and not . or ..",
 		    RUN_NAME_MAX);
-	if (limit != NULL && strcmp(limit, "none") != 0 &&
-	    (limit[0] == '-' || num_decimal_check(limit) != 0))
-		return cli_usage(cli, "--limit takes an amount in USD such as "
-		    "2.50, or none");
-	return 0;
+	if (is_own ? key_file != NULL : own_has_options(instance))
+		return cli_usage(a->cli, is_own ? "--real-money takes its keys "
+		    "from the environment" : "--state, --settings, --estimate "
+		    "and --concurrency need --real-money");
+	return choices_check(a, is_own);
+}
+
+static int
+run_attempt(struct attempt *a, char **argv)
+{
+	int	 rc = begin(a, a->own != NULL ? a->own->vendors : NULL);
+
+	if (rc != 0)
+		return rc;
+	learn_sdks(a);
+	if ((rc = choices_apply(a)) != 0 || (rc = variables_export(a)) != 0)
+		return rc;
+	return run_command(a, argv);
 }
 
 int
 cmd_run(struct cli *cli, int argc, char **argv)
 {
-	struct attempt		 a = { .cli = cli };
+	static const char	*kept[REPEATS_MAX + 1];
+	struct attempt		 a = { .cli = cli, .watcher_fd = -1 };
+	struct choices		*c = &a.choices;
 	struct own		 instance = { .origin = NULL };
-	const char		*limit = NULL, *key_file = NULL;
+	const char		*key_file = NULL;
 	bool			 is_own = false;
-	const struct opt	 opts[] = { { "limit", &limit, NULL },
+	const struct opt	 opts[] = { { "limit", &c->limit, NULL },
 	    { "key-file", &key_file, NULL }, { "real-money", NULL, &is_own },
-	    OWN_OPTIONS(instance) };
+	    { "rebuy-below", &c->rebuy_below, NULL },
+	    { "rebuy-total", &c->rebuy_total, NULL },
+	    { "new-address", &c->new_address, NULL },
+	    { "retry-parked", NULL, &c->retries_parked },
+	    { "yes", NULL, &c->is_yes }, OWN_OPTIONS(instance) };
 	int			 own = 0, rc;
 
 	while (own < argc && strcmp(argv[own], "--") != 0)
@@ -284,25 +277,25 @@ cmd_run(struct cli *cli, int argc, char **argv)
 	if (own + 1 >= argc && (argc == 0 || argv[0][0] != '-' ||
 	    strstr("--help", argv[0]) == NULL))
 		return cli_usage(cli, "the command is missing; it follows --");
-	if ((rc = opts_parse(cli, own, argv, opts, sizeof(opts) /
-	    sizeof(opts[0]), 1, 1)) < 0)
+	if ((rc = opts_take_repeated(cli, own, argv, "redo", c->redo,
+	    REPEATS_MAX)) < 0 || (rc = opts_take_repeated(cli, rc, argv, "pass",
+	    c->pass, REPEATS_MAX)) < 0 || (rc = opts_take_repeated(cli, rc,
+	    argv, "keep", kept, REPEATS_MAX)) < 0 || (rc = opts_parse(cli, rc,
+	    argv, opts, sizeof(opts) / sizeof(opts[0]), 1, 1)) < 0)
 		return opts_status(rc);
 	a.name = argv[0];
-	if ((rc = check_words(cli, a.name, limit)) != 0)
+	if ((rc = check_words(&a, &instance, is_own, key_file)) != 0)
 		return rc;
-	if (is_own ? key_file != NULL : own_has_options(&instance))
-		return cli_usage(cli, is_own ? "--real-money takes its keys "
-		    "from the environment" : "--state, --settings, --estimate "
-		    "and --concurrency need --real-money");
+	sdks_keep(kept);
 	if (!is_own)
 		rc = find_gateway(&a, key_file);
 	else if ((rc = own_join(cli, &instance)) == 0) {
+		a.own = &instance;
 		a.origin = mem_strdup(instance.origin);
 		a.key = mem_strdup(instance.key);
 	}
-	if (rc == 0 && (rc = begin(&a, limit, instance.vendors)) == 0 &&
-	    (rc = export_variables(&a, is_own)) == 0)
-		rc = finish(&a, command_run(cli, argv + own + 1));
+	if (rc == 0)
+		rc = run_attempt(&a, argv + own + 1);
 	own_leave(&instance);
 	buf_done(&a.report);
 	mem_free(a.origin);

@@ -4,33 +4,93 @@
 #ifndef PAYONCE_CLI_RUN_H
 #define PAYONCE_CLI_RUN_H
 
+#include <sys/types.h>
+
 #include "cli/cli.h"
 #include "common/buf.h"
 #include "common/jtext.h"
 
+#define REPEATS_MAX	32	/* of an option */
+#define REBUY_TOTAL	"2.00"
+
+/* The options that decide what is bought.  The lists end with NULL. */
+struct choices {
+	const char	*limit;
+	const char	*rebuy_below, *rebuy_total;
+	const char	*new_address;
+	const char	*redo[REPEATS_MAX + 1];
+	const char	*pass[REPEATS_MAX + 1];
+	bool		 retries_parked;
+	bool		 is_yes;
+};
+
 struct attempt {
 	struct cli		*cli;
 	const char		*name;
+	char			 id[17];	/* ATTEMPT */
+	struct choices		 choices;
+	const struct own	*own;		/* NULL at a service */
 	char			*origin;	/* of the gateway */
 	char			*key;		/* a client key */
 	char			*url;		/* origin/run/NAME/ATTEMPT */
 	struct buf		 report;	/* the gateway's last */
 	long			 status;	/* of that response; 0: none */
 	char			 error[512];
+	pid_t			 watcher;	/* 0: none */
+	int			 watcher_fd;	/* closes if we are killed */
 };
 
 /* report.c */
 
-/* Fetches the attempt's report, after setting a limit unless it is NULL. */
-bool	 report_fetch(struct attempt *, const char *limit, bool is_final);
+/* Fetches the attempt's report.  query is "" or begins with a "?". */
+bool	 report_get(struct attempt *, const char *query);
+/* The same after the change that the query names. */
+bool	 report_put(struct attempt *, const char *query);
+struct jtext	 report_member(const struct attempt *, const char *path);
+/* Whether the gateway is that of 0.4.0, which takes only a limit. */
+bool	 report_is_old(const struct attempt *);
 /* The prefix of the account with that key file; absent without one. */
 struct jtext	 report_prefix(const struct attempt *, const char *vendor);
 /* The path for OpenAI's SDK, which many vendors speak; false: there is none. */
 bool	 report_openai_path(const struct attempt *, char *ret, size_t cap);
-/* Prints the closing line. */
-void	 report_print(const struct attempt *);
 
-/* command.c: runs it and passes on signals; returns its wait status, or -1 */
-int	 command_run(const struct cli *, char **argv);
+/* choices.c: 0, or an exit code after saying why not */
+
+int	 choices_check(const struct attempt *, bool is_own);
+/* Makes the choices known, once the gateway has responded. */
+int	 choices_apply(struct attempt *);
+
+/* variables.c */
+
+/* Points the SDKs' variables at the attempt; 0 or an exit code. */
+int	 variables_export(const struct attempt *);
+
+/* closing.c */
+
+/* Prints the closing lines from the report. */
+void	 closing_print(const struct attempt *, bool has_failed);
+
+/* again.c */
+
+/*
+ * Prints this process's command line for pasting, with an option and its value
+ * (or NULL) added.  Options that apply to one start only are left out.
+ */
+void	 again_print(const char *option, const char *value);
+/* Prints a command line for another verb, on the attempt's database. */
+void	 again_print_verb(const struct attempt *, const char *words);
+
+/* watcher.c */
+
+void	 watcher_start(struct attempt *);
+void	 watcher_stop(struct attempt *);
+
+/* command.c */
+
+/*
+ * Runs it beside a watcher, and passes on signals.  Returns its wait status, or
+ * -1.  *ret_is_killed: a signal has ended it, or was meant to.
+ */
+int	 command_run(struct attempt *, char **argv, bool *ret_is_killed);
 
 #endif

@@ -1,54 +1,151 @@
 /*
- * sdks.c - the environment variables that the vendors' SDKs read.
+ * sdks.c - the environment variables that the vendors' SDKs read; see sdks.h.
  */
 #include "cli/run/sdks.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-static const struct sdk	 sdks[SDKS + 1] = {
-	{ "openai", { "OPENAI_API_KEY" },
-	    { "OPENAI_BASE_URL", "OPENAI_API_BASE" }, "" },
-	{ "anthropic", { "ANTHROPIC_API_KEY" }, { "ANTHROPIC_BASE_URL",
-	    "ANTHROPIC_API_BASE", "ANTHROPIC_API_URL" }, "/v1" },
-	{ "gemini", { "GOOGLE_API_KEY", "GEMINI_API_KEY" },
-	    { "GOOGLE_GEMINI_BASE_URL", "GEMINI_API_BASE" }, "/v1beta" },
-	{ "replicate", { "REPLICATE_API_TOKEN", "REPLICATE_API_KEY" },
-	    { "REPLICATE_BASE_URL", "REPLICATE_API_BASE" }, "/v1" },
-	{ "groq", { "GROQ_API_KEY" }, { "GROQ_BASE_URL", "GROQ_API_BASE" },
-	    "/openai/v1" },
-	{ "bedrock", { "AWS_BEARER_TOKEN_BEDROCK" },
-	    { "AWS_ENDPOINT_URL_BEDROCK_RUNTIME" }, "" },
-	{ "azure_openai", { "AZURE_OPENAI_API_KEY" },
-	    { "AZURE_OPENAI_ENDPOINT" }, "/openai" },
-	{ "runway", { "RUNWAYML_API_SECRET", "RUNWAY_API_KEY" },
-	    { "RUNWAYML_BASE_URL" }, "/v1" },
-	{ "luma", { "LUMAAI_API_KEY", "LUMA_API_KEY" }, { "LUMAAI_BASE_URL" },
-	    "" },
-	/* Vercel's AI SDK has a key variable of its own. */
-	{ .vendor = "gemini", .keys = { "GOOGLE_GENERATIVE_AI_API_KEY" } },
-	{ .vendor = "ark", .keys = { "ARK_API_KEY" } },
-	{ .vendor = "bfl", .keys = { "BFL_API_KEY" } },
-	{ .vendor = "dashscope", .keys = { "DASHSCOPE_API_KEY" } },
-	{ .vendor = "deepseek", .keys = { "DEEPSEEK_API_KEY" } },
-	{ .vendor = "elevenlabs", .keys = { "ELEVENLABS_API_KEY" } },
-	{ .vendor = "fal", .keys = { "FAL_KEY", "FAL_API_KEY" } },
-	{ .vendor = "kling", .keys = { "KLINGAI_API_KEY", "KLING_API_KEY" } },
-	{ .vendor = "leonardo", .keys = { "LEONARDO_API_KEY" } },
-	{ .vendor = "minimax", .keys = { "MINIMAX_API_KEY" } },
-	{ .vendor = "mistral", .keys = { "MISTRAL_API_KEY" } },
-	{ .vendor = "openrouter", .keys = { "OPENROUTER_API_KEY" } },
-	{ .vendor = "runware", .keys = { "RUNWARE_API_KEY" } },
-	{ .vendor = "stability",
-	    .keys = { "STABILITY_KEY", "STABILITY_API_KEY" } },
-	{ .vendor = "together", .keys = { "TOGETHER_API_KEY" } },
-	{ .vendor = "xai", .keys = { "XAI_API_KEY" } }
-};
+#include "common/conf/runs.h"
+#include "common/text.h"
+#include "provider/json.h"
+
+enum { NAME_LEN = 96, NAMES_MAX = 1024, JSON_MAX = 1 << 20 };
+
+#define VARIABLE_LETTERS	"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+
+static struct sdk		 sdks[SDKS + 1];
+static bool			 is_loaded;
+static const char *const	*kept;
+
+/* A copy of a string that lasts as long as the process, or NULL. */
+static const char *
+intern(struct jtext string)
+{
+	static char	 names[NAMES_MAX][NAME_LEN];
+	char		 text[NAME_LEN] = "";
+	size_t		 i = 0;
+
+	json_copy(string, text, sizeof(text));
+	while (i < NAMES_MAX && names[i][0] != '\0' &&
+	    strcmp(names[i], text) != 0)
+		i++;
+	if (i == NAMES_MAX || text[0] == '\0')
+		return NULL;
+	return memcpy(names[i], text, sizeof(text));
+}
+
+static void
+read_names(struct jtext section, const char *key, const char *ret[SDK_NAMES])
+{
+	struct jtext_iter	 it;
+	struct jtext		 v;
+	const char		*name;
+	size_t			 n = 0;
+
+	jtext_iter_init(&it, jtext_child(section, key));
+	while (n + 1 < SDK_NAMES && jtext_iter_next(&it, NULL, &v))
+		if ((name = intern(v)) != NULL &&
+		    name[strspn(name, VARIABLE_LETTERS)] == '\0')
+			ret[n++] = name;
+}
+
+/* The nth entry of a vendor keeps its place, since callers index by it. */
+static void
+put_entry(const struct sdk *new, int nth)
+{
+	struct sdk	*s = sdks;
+
+	while (s->vendor != NULL && (s->vendor != new->vendor || nth-- > 0))
+		s++;
+	if (s < sdks + SDKS && new->vendor != NULL && new->keys[0] != NULL)
+		*s = *new;
+}
+
+static void
+add_sections(struct jtext list)
+{
+	struct jtext_iter	 it;
+	struct jtext		 section;
+
+	for (jtext_iter_init(&it, list); jtext_iter_next(&it, NULL,
+	    &section);) {
+		struct sdk	 s = { .vendor = intern(jtext_child(section,
+				    "vendor")) }, others = s;
+		const char	*path = intern(json_at(section, "path/0"));
+
+		read_names(section, "keys", s.keys);
+		read_names(section, "urls", s.urls);
+		read_names(section, "unset", s.unset);
+		read_names(section, "others", others.keys);
+		s.fallback = intern(json_at(section, "fallback/0"));
+		s.path = path != NULL ? path : "";
+		others.path = "";
+		put_entry(&s, 0);
+		put_entry(&others, 1);
+	}
+}
 
 const struct sdk *
 sdks_list(void)
 {
+	if (!is_loaded)
+		add_sections((struct jtext){ sdks_shipped,
+		    strlen(sdks_shipped) });
+	is_loaded = true;
 	return sdks;
+}
+
+void
+sdks_add_json(struct jtext list)
+{
+	(void)sdks_list();
+	add_sections(list);
+}
+
+void
+sdks_add(const struct conf *conf)
+{
+	struct buf	 json;
+
+	buf_init(&json, JSON_MAX);
+	if (conf_put_sdks(conf, &json) == 0)
+		sdks_add_json(jtext_of(&json));
+	buf_done(&json);
+}
+
+void
+sdks_keep(const char *const *names)
+{
+	kept = names;
+}
+
+static bool
+is_kept(const char *name)
+{
+	for (size_t i = 0; kept != NULL && kept[i] != NULL; i++)
+		if (strcmp(kept[i], name) == 0)
+			return true;
+	return false;
+}
+
+static bool
+has_kept(const char *const *names)
+{
+	while (*names != NULL && !is_kept(*names))
+		names++;
+	return *names != NULL;
+}
+
+/* A key belongs with its base URL, so keeping that keeps the keys too. */
+static bool
+counts(const char *name)
+{
+	for (const struct sdk *s = sdks; s->vendor != NULL; s++)
+		for (size_t i = 0; has_kept(s->urls) && s->keys[i] != NULL; i++)
+			if (strcmp(s->keys[i], name) == 0)
+				return false;
+	return !is_kept(name);
 }
 
 const char *
@@ -57,7 +154,8 @@ sdk_variable(const char *const *names)
 	const char	*value;
 
 	for (; *names != NULL; names++)
-		if ((value = getenv(*names)) != NULL && *value != '\0')
+		if ((value = getenv(*names)) != NULL && *value != '\0' &&
+		    counts(*names))
 			return *names;
 	return NULL;
 }
@@ -70,22 +168,28 @@ sdk_value(const char *const *names)
 	return name != NULL ? getenv(name) : NULL;
 }
 
+bool
+sdk_is_kept(const struct sdk *s)
+{
+	return has_kept(s->urls) || (has_kept(s->keys) &&
+	    sdk_variable(s->keys) == NULL);
+}
+
 int
 sdk_redirect(const struct sdk *s, const char *url, const char *key)
 {
-	/* Google's SDK warns if both of its variables are set. */
-	const size_t	 usual = strcmp(s->vendor, "gemini") == 0;
-	const int	 had_key = sdk_variable(s->keys) != NULL;
+	const char	*added = s->fallback == NULL ? s->keys[0] :
+			    sdk_variable(s->keys) == NULL ? s->fallback : NULL;
 	int		 rc = 0;
 
 	for (size_t i = 0; s->urls[i] != NULL; i++)
 		rc |= setenv(s->urls[i], url, 1);
 	for (size_t i = 0; s->keys[i] != NULL; i++)
-		if (getenv(s->keys[i]) != NULL ||
-		    (i == usual && (usual == 0 || !had_key)))
+		if (!is_kept(s->keys[i]) && (getenv(s->keys[i]) != NULL ||
+		    text_is_same(s->keys[i], added)))
 			rc |= setenv(s->keys[i], key, 1);
-	/* The SDK would send it beside the client key. */
-	if (strcmp(s->vendor, "anthropic") == 0)
-		rc |= unsetenv("ANTHROPIC_AUTH_TOKEN");
+	for (size_t i = 0; s->unset[i] != NULL; i++)
+		if (!is_kept(s->unset[i]))
+			rc |= unsetenv(s->unset[i]);
 	return rc;
 }

@@ -1,25 +1,48 @@
 /*
  * sdks.h - the environment variables that the vendors' SDKs read.
+ *
+ * They come from the sdk { } sections of the provider files.  The shipped ones
+ * are compiled in, for a machine that has no such files or those of an earlier
+ * release.
  */
 #ifndef PAYONCE_CLI_SDKS_H
 #define PAYONCE_CLI_SDKS_H
 
-/* Both lists end with NULL. */
+#include "common/jtext.h"
+
+enum { SDKS = 128, SDK_NAMES = 8 };
+
+/*
+ * The lists end with NULL.  A vendor's "others" are a second entry: keys that
+ * only SDKs without a variable for the URL read.
+ */
 struct sdk {
-	const char	*vendor;	/* the name of its key file */
-	const char	*keys[3];	/* by precedence */
-	const char	*urls[4];	/* none: it cannot be redirected */
+	const char	*vendor;		/* the name of its key file */
+	const char	*keys[SDK_NAMES];	/* by precedence */
+	const char	*urls[SDK_NAMES];	/* none: no redirection */
+	const char	*unset[SDK_NAMES];	/* would be sent beside it */
+	const char	*fallback;	/* set if no key is; NULL: keys[0] */
 	const char	*path;		/* what the SDK appends to such a URL */
 };
 
-enum { SDKS = 128 };
+struct conf;
+
+extern const char	 sdks_shipped[];
 
 /* At most SDKS entries, followed by one whose vendor is NULL. */
 const struct sdk *sdks_list(void);
+/* Adds or replaces entries, from the JSON of conf_put_sdks(). */
+void		 sdks_add_json(struct jtext);
+void		 sdks_add(const struct conf *);
+/* From now on these variables count as not set, and are never changed. */
+void		 sdks_keep(const char *const *names);
+
 /* The first of these variables that is set and not empty, or NULL. */
 const char	*sdk_variable(const char *const *names);
 /* Its value, or NULL. */
 const char	*sdk_value(const char *const *names);
+/* Whether the kept variables leave no way to redirect this SDK. */
+bool		 sdk_is_kept(const struct sdk *);
 /* Sets its variables.  Returns 0, or -1 without memory. */
 int		 sdk_redirect(const struct sdk *, const char *url,
 		    const char *key);

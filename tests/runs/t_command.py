@@ -4,7 +4,6 @@
 import json
 import re
 import signal
-import sys
 import unittest
 
 import rig
@@ -26,7 +25,13 @@ def await_stop():
 
 
 class Command(unittest.TestCase):
-    def test_1_two_runs_start_one_instance_and_share_their_calls(self):
+    def setUp(self):
+        global site, till
+        site = rig.Rig()
+        till = site.till
+        self.addCleanup(site.close)
+
+    def test_two_runs_start_one_instance_and_share_their_calls(self):
         till.gate.clear()
         runs = [site.run("both", *ask("tag1 held"), keys=ONLY) for _ in range(2)]
         processes.wait(lambda: "tag1" in till.reached, "the call")
@@ -36,7 +41,7 @@ class Command(unittest.TestCase):
         self.assertEqual(sorted(rig.counts(err) for _, err in results), [(0, 1), (1, 0)])
         self.assertEqual(till.keys, {rig.KEYS["OPENAI_API_KEY"]})
 
-    def test_2_a_killed_run_keeps_its_call_over_a_restart(self):
+    def test_a_killed_run_keeps_its_call_over_a_restart(self):
         till.gate.clear()
         first = site.run("killed", *ask("tag2", "tag2 held", "tag2"), keys=ONLY)
         processes.wait(lambda: "tag2" in till.reached, "the call")
@@ -48,23 +53,24 @@ class Command(unittest.TestCase):
         await_stop()
         out, err = rig.finish(site.run("killed", *ask("tag2", "tag2 held", "tag2"), keys=ONLY))
         self.assertEqual(re.findall(r"tag2 \w+", out), till.charges["tag2"])
-        self.assertEqual(err, "payonce: run killed: 2 replayed, $0.0015 saved; "
-                              "1 bought, $0.00075 spent\n")
+        self.assertEqual(err.splitlines()[1:], ["payonce: run killed: 2 replayed, $0.0015 saved; "
+                                                "1 bought, $0.00075 spent"])
 
-    def test_3_a_run_brings_its_vendors_to_a_running_instance(self):
+    def test_a_run_brings_its_vendors_to_a_running_instance(self):
         holder = site.run("holder", "sh", "-c", "echo; cat", keys=ONLY)
         holder.stdout.readline()
         out, err = rig.finish(site.run("all", "env"))
         variables = dict(line.split("=", 1) for line in out.splitlines())
         self.assertEqual([name for name, key in rig.KEYS.items() if key in out], ["FAL_KEY"])
-        self.assertRegex(err.splitlines()[0], "warning: FAL_KEY .* not protected")
+        self.assertRegex(err.splitlines()[1], "warning: FAL_KEY .* not protected")
         for name in "OPENAI_BASE_URL", "ANTHROPIC_BASE_URL", "GOOGLE_GEMINI_BASE_URL":
             self.assertRegex(variables[name], f"^{variables['PAYONCE_RUN_URL']}/")
         self.assertIn("different key", rig.finish(site.run(
             "other", "true", keys=(), OPENAI_API_KEY="another"), 1)[1])
         rig.finish(holder)
 
-    def test_4_the_configured_gateway(self):
+    def test_the_configured_gateway(self):
+        rig.finish(site.run("killed", *ask("tag2"), keys=ONLY))
         await_stop()
         site.gateway()
         conf = site.state / "payonce.conf"
@@ -97,10 +103,4 @@ class Command(unittest.TestCase):
         self.assertIn("no vendor's key", rig.finish(run("x", "--real-money", "--", "true"), 1)[1])
 
 
-site = rig.Rig()
-try:
-    till = site.till
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+unittest.main(warnings="ignore")

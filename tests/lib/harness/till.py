@@ -5,7 +5,11 @@ has the number of its charge.  Words in a request:
 
     held        the response waits until the gate is open
     takes=S     it takes S seconds
+    gap=S       a stream's events are S seconds apart
     steps=N     with tools, a tool is called until N have results
+
+A tag's next requests get its `errors`: (status, type), where status 200 is an error within a
+stream or under a 200, and 0 a closed connection.
 
 While the gate is closed, jobs stay pending, and GET /pause/TAG waits.  A tag that has had to
 wait is in `reached`.
@@ -46,17 +50,19 @@ class TillHandler(Handler):
         self.text, path = data.decode("latin-1"), self.path.partition("?")[0]
         till.keys.add(self.headers["x-api-key"] or self.headers["x-goog-api-key"]
                       or self.headers["Authorization"].split()[1])
+        if path.startswith("/upload/"):
+            return self.resumable(data)
         if path.endswith("/files"):
             return self.upload(data)
         if path.endswith("/initiate"):
             url = f"{till.url}/stored/file{next(till.numbers)}"
             return self.reply(200, {"upload_url": url, "file_url": url})
-        self.tag = tag_in(self.text)
+        self.tag = tag_in(self.text) or "untagged"
         self.ask = json.loads(data) if data[:1] == b"{" else {}
         if till.errors[self.tag]:
             status, kind = till.errors[self.tag].pop(0)
-            till.charges[self.tag] += [f"{status}"] * (status >= 500)
-            return self.reply(status, {"error": {"type": kind, "message": "no"}})
+            till.charges[self.tag] += [f"{status}"] * (status >= 500 or status == 0)
+            return self.fail(status, {"type": "error", "error": {"type": kind, "message": "no"}})
         self.id = f"gen{next(till.numbers)}x"
         files = [till.files[name] for name in re.findall(r"file\d+", self.text)]
         self.answer = " ".join([self.tag, self.id, *files])
@@ -65,6 +71,30 @@ class TillHandler(Handler):
                               "id": self.id}
         time.sleep(float((re.findall(r"takes=([\d.]+)", self.text) or [0])[0]))
         getattr(self, next(name for pattern, name in APIS.items() if re.search(pattern, path)))()
+
+    def fail(self, status, error):
+        if status == 0:
+            self.close_connection = True
+        elif status == 200 and self.ask.get("stream"):
+            self.send(200, {"Content-Type": "text/event-stream"},
+                      iter([f"event: error\ndata: {json.dumps(error)}\n\n".encode()]))
+        else:
+            self.reply(status, error)
+
+    def resumable(self, data):
+        till, command = self.server, self.headers["X-Goog-Upload-Command"]
+        if command == "start":
+            name = f"file{next(till.numbers)}"
+            till.files[name] = ""
+            return self.send(200, {"X-Goog-Upload-Status": "active", "X-Goog-Upload-URL":
+                                   f"{till.url}/upload/v1beta/files?upload_id={name}"}, "")
+        name = re.fullmatch(r"/upload/v1beta/files\?upload_id=(\w+)", self.path)[1]
+        till.files[name] += hashlib.sha256(data).hexdigest()[:8]
+        if "finalize" not in command:
+            return self.send(200, {"X-Goog-Upload-Status": "active"}, "")
+        self.send(200, {"X-Goog-Upload-Status": "final", "Content-Type": "application/json"}, {
+            "file": {"name": f"files/{name}", "uri": f"{till.url}/v1beta/files/{name}",
+                     "mimeType": "text/plain", "expirationTime": "2999-01-01T00:00:00Z"}})
 
     def do_PUT(self):
         self.server.files[self.path.rpartition("/")[2]] = self.body().decode()
@@ -144,6 +174,7 @@ class TillHandler(Handler):
     def event(self, text):
         data = f"data: {text}\n\n".encode()
         self.wfile.write(b"%x\r\n%s\r\n" % (len(data), data))
+        time.sleep(float((re.findall(r"gap=([\d.]+)", self.text) or [0])[0]))
 
     def response(self, job, is_done):
         text = {"type": "output_text", "text": job["answer"], "annotations": []}
@@ -178,6 +209,32 @@ class TillHandler(Handler):
             "finishReason": "STOP", "content": {"role": "model", "parts": [part]}}],
             "usageMetadata": {"promptTokenCount": 1000, "candidatesTokenCount": 1000}})
 
+    def interaction(self):
+        whole = {"id": self.id, "status": "completed", "model": self.ask["model"], "steps": [
+            {"type": "model_output", "content": [{"type": "text", "text": self.answer}]}],
+            "usage": {"total_input_tokens": 1000, "total_output_tokens": 1000}}
+        if self.ask.get("store") is False:
+            del whole["id"]
+        if not self.ask.get("stream"):
+            return self.respond(whole)
+        events = [{"event_type": "interaction.created", "interaction": {"id": self.id}},
+                  {"event_type": "step.delta", "delta": {"type": "text", "text": self.answer}},
+                  {"event_type": "interaction.completed", "interaction": whole}]
+        self.send(200, {"Content-Type": "text/event-stream"},
+                  (f"data: {json.dumps(event)}\n\n".encode() for event in events))
+
+    def complete(self):
+        self.respond({"id": self.id, "object": "text_completion", "model": self.ask["model"],
+                      "usage": CHAT_USAGE,
+                      "choices": [{"index": 0, "text": self.answer, "finish_reason": "stop"}]})
+
+    def embed(self):
+        self.respond({"id": self.id, "model": self.ask["model"], "usage": {"prompt_tokens": 1000},
+                      "data": [{"index": 0, "embedding": [0.5]}]})
+
+    def other(self):
+        self.respond({"id": self.id, "path": self.path})
+
     def converse(self):
         self.respond({"stopReason": "end_turn", "output": {
             "message": {"role": "assistant", "content": [{"text": self.answer}]}}})
@@ -209,7 +266,8 @@ class TillHandler(Handler):
 # The method that serves each path.
 APIS = {"/chat/completions$": "chat", "/responses$": "create_response", "/messages$": "message",
         ":generateContent$": "gemini", "/converse$": "converse", "/images/": "image",
-        "/predictions$": "predict", "^/fal/": "queue"}
+        "/predictions$": "predict", "^/fal/": "queue", "/interactions$": "interaction",
+        "/completions$": "complete", "/embeddings$": "embed", "": "other"}
 
 
 class Till(Server):

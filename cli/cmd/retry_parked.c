@@ -1,5 +1,5 @@
 /*
- * parked.c - payonce batch --retry-parked: finishes a batch's parked rows.
+ * retry_parked.c - --retry-parked: finishes a batch's or a run's parked tasks.
  *
  * What can be had for free comes first: requests that the provider lists, and
  * those with a known id or a saved response.  The rest is bought again.
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/batch/batch.h"
+#include "cli/cli.h"
 #include "common/conf/conf.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
@@ -22,17 +22,17 @@ static const char	resolve_sql[] =
 
 /* Without the provider's key, as for most users of a service, it is skipped. */
 static void
-adopt_listed(struct batch *b, const PGresult *parked,
+adopt_listed(struct cli *cli, const PGresult *parked,
     const struct retry_options *o, FILE *out)
 {
 	const char	*provider = db_text(parked, 0, "provider");
-	char		*key = b->cli->conf != NULL && provider != NULL ?
-			    conf_secret_path(b->cli->conf, provider) : NULL;
+	char		*key = cli->conf != NULL && provider != NULL ?
+			    conf_secret_path(cli->conf, provider) : NULL;
 	PGresult	*res = NULL;
 	int		 n = 0;
 
 	if (key != NULL && access(key, R_OK) == 0)
-		res = search_adopt(b->cli, db_text(parked, 0, "ids"), o, NULL,
+		res = search_adopt(cli, db_text(parked, 0, "ids"), o, NULL,
 		    NULL);
 	for (int i = 0; i < PQntuples(res); i++)
 		n += db_text(res, i, "status") != NULL;
@@ -45,7 +45,7 @@ adopt_listed(struct batch *b, const PGresult *parked,
 }
 
 static int
-confirm(struct batch *b, const PGresult *parked, const struct retry_options *o,
+confirm(struct cli *cli, const PGresult *parked, const struct retry_options *o,
     FILE *out)
 {
 	const char	*ids = db_text(parked, 0, "paid");
@@ -57,9 +57,9 @@ confirm(struct batch *b, const PGresult *parked, const struct retry_options *o,
 		    "asked for again, for free\n", db_text(parked, 0, "free"));
 	if (ids == NULL)
 		return 0;
-	if (quote_add(b->cli, &again, QUOTE_SQL("SELECT * FROM "
+	if (quote_add(cli, &again, QUOTE_SQL("SELECT * FROM "
 	    "payonce.generation_task WHERE id = ANY ($1::bigint[])"), 1,
-	    &ids) != 0 || quote_add(b->cli, &risk, "SELECT currency, sum(c) AS "
+	    &ids) != 0 || quote_add(cli, &risk, "SELECT currency, sum(c) AS "
 	    "cost, count(*) AS tasks, count(*) - count(c) AS unpriced, NULL AS "
 	    "unknown_kind FROM payonce.generation_task, coalesce(cost_actual, "
 	    "cost_estimated) c WHERE id = ANY ($1::bigint[]) GROUP BY 1", 1,
@@ -68,11 +68,11 @@ confirm(struct batch *b, const PGresult *parked, const struct retry_options *o,
 	(void)fprintf(out, "at risk %s: parked, and possibly billed already\n",
 	    quote_text(&risk, text));
 	(void)fprintf(out, "again   %s\n", quote_text(&again, text));
-	return o->is_dry || o->is_yes || input_confirm(b->cli) ? 0 :
+	return o->is_dry || o->is_yes || input_confirm(cli) ? 0 :
 	    EXIT_CODE_FAILED;
 }
 
-/* A refused row stays parked, and the batch's summary shows it. */
+/* A refused task stays parked, and the summary shows it. */
 static void
 resolve_row(struct cli *cli, const PGresult *parked, int row,
     const struct retry_options *o)
@@ -90,28 +90,24 @@ resolve_row(struct cli *cli, const PGresult *parked, int row,
 }
 
 int
-parked_retry(struct batch *b, const struct retry_options *order)
+parked_retry(struct cli *cli, const char *job, const struct retry_options *o,
+    FILE *out)
 {
-	struct retry_options	 o = *order;
-	FILE			*out = b->cli->is_json ? stderr : stdout;
-	const char		*job = b->job;
-	PGresult		*res = db_query(b->cli, sql_batch_parked, 1,
-				    &job);
-	int			 rc = 0;
+	PGresult	*res = db_query(cli, sql_batch_parked, 1, &job);
+	int		 rc = 0;
 
-	o.note = "batch --retry-parked";
 	if (PQntuples(res) > 0) {
-		adopt_listed(b, res, &o, out);
+		adopt_listed(cli, res, o, out);
 		PQclear(res);
-		res = db_query(b->cli, sql_batch_parked, 1, &job);
+		res = db_query(cli, sql_batch_parked, 1, &job);
 	} else if (res != NULL)
 		(void)fputs("parked  nothing\n", out);
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	if (PQntuples(res) > 0)
-		rc = confirm(b, res, &o, out);
-	for (int i = 0; rc == 0 && !o.is_dry && i < PQntuples(res); i++)
-		resolve_row(b->cli, res, i, &o);
+		rc = confirm(cli, res, o, out);
+	for (int i = 0; rc == 0 && !o->is_dry && i < PQntuples(res); i++)
+		resolve_row(cli, res, i, o);
 	PQclear(res);
 	return rc;
 }

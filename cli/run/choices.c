@@ -1,0 +1,219 @@
+/*
+ * choices.c - the options of payonce run that decide what is bought.
+ *
+ * A client may choose its limit, its answers and their address, so those go to
+ * the gateway.  Whatever may pay twice or bypass the books needs an operator,
+ * and goes to the database.
+ */
+#include <string.h>
+
+#include "cli/run/own.h"
+#include "cli/run/run.h"
+#include "common/num.h"
+#include "common/process/exitcodes.h"
+#include "provider/json.h"
+
+enum { QUERY_MAX = 1 << 16, TEXT_MAX = 512 };
+
+static bool
+is_amount(const char *text)
+{
+	return text == NULL || (text[0] != '-' && num_decimal_check(text) == 0);
+}
+
+static int
+check_lists(const struct cli *cli, const struct choices *c)
+{
+	int64_t	 id;
+
+	for (size_t i = 0; c->redo[i] != NULL; i++)
+		if (strcmp(c->redo[i], "last") != 0 && (c->redo[i][0] == '+' ||
+		    num_parse_i64(c->redo[i], 1, INT64_MAX, &id) != 0))
+			return cli_usage(cli, "--redo takes a task's number, "
+			    "or last");
+	for (size_t i = 0; c->pass[i] != NULL; i++)
+		if (c->pass[i][0] != '/' || c->pass[i][1] == '\0' ||
+		    strpbrk(c->pass[i], " ?#") != NULL)
+			return cli_usage(cli, "--pass takes a path such as "
+			    "/v1/vector_stores");
+	return 0;
+}
+
+int
+choices_check(const struct attempt *a, bool is_own)
+{
+	const struct choices	*c = &a->choices;
+	const bool		 has_limit = c->limit != NULL &&
+				    strcmp(c->limit, "none") != 0;
+
+	if (has_limit && !is_amount(c->limit))
+		return cli_usage(a->cli, "--limit takes an amount in USD such "
+		    "as 2.50, or none");
+	if (!is_amount(c->rebuy_below) || !is_amount(c->rebuy_total))
+		return cli_usage(a->cli, "--rebuy-below and --rebuy-total take "
+		    "an amount in USD such as 0.10");
+	if (c->rebuy_total != NULL && c->rebuy_below == NULL)
+		return cli_usage(a->cli, "--rebuy-total needs --rebuy-below");
+	if (!is_own && c->rebuy_below != NULL)
+		return cli_usage(a->cli, "--rebuy-below needs --real-money; at "
+		    "a service, unknown { } in payonce.conf decides");
+	if (!is_own && c->pass[0] != NULL)
+		return cli_usage(a->cli, "--pass needs --real-money; at a "
+		    "service, the provider files list the paths");
+	if (has_limit && c->pass[0] != NULL)
+		return cli_usage(a->cli, "--pass would bypass the budget that "
+		    "--limit sets");
+	if (c->new_address != NULL && strcmp(c->new_address, "buy") != 0 &&
+	    strcmp(c->new_address, "replay") != 0)
+		return cli_usage(a->cli, "--new-address takes replay or buy");
+	return check_lists(a->cli, c);
+}
+
+static int
+refuse_address(const struct attempt *a)
+{
+	char	 account[TEXT_MAX] = "", from[TEXT_MAX] = "", to[TEXT_MAX] = "";
+
+	json_copy(report_member(a, "moved/0/account"), account, TEXT_MAX);
+	json_copy(report_member(a, "moved/0/from"), from, TEXT_MAX);
+	json_copy(report_member(a, "moved/0/to"), to, TEXT_MAX);
+	cli_fail(a->cli, NULL, "run %s has answers from %s at %s, but that "
+	    "account is now at %s", a->name, account, from, to);
+	if (a->cli->is_json)
+		return EXIT_CODE_FAILED;
+	(void)fputs("  If that is another server, buy the calls there:\n",
+	    stderr);
+	again_print("--new-address", "buy");
+	(void)fputs("  If it is the same one, replay its answers:\n", stderr);
+	again_print("--new-address", "replay");
+	return EXIT_CODE_FAILED;
+}
+
+/* A limit of the run's own can be removed; --limit none is then the way on. */
+static int
+refuse_pass(const struct attempt *a)
+{
+	char	 name[TEXT_MAX] = "";
+
+	json_copy(report_member(a, "budget"), name, sizeof(name));
+	cli_fail(a->cli, NULL, "--pass would bypass the budget \"%s\"", name);
+	if (a->cli->is_json)
+		return EXIT_CODE_FAILED;
+	if (jtext_type(report_member(a, "limit")) == JTEXT_STRING) {
+		(void)fputs("  To run without its limit:\n", stderr);
+		again_print("--limit", "none");
+	} else
+		(void)fputs("  Remove it from the --settings, or leave out "
+		    "--pass.\n", stderr);
+	return EXIT_CODE_FAILED;
+}
+
+/* The values were checked, and need no escapes. */
+static int
+put_query(const struct attempt *a, struct buf *out)
+{
+	const struct choices	*c = &a->choices;
+	int			 rc = buf_puts(out, report_is_old(a) ? "" :
+				    "?begin=");
+
+	if (rc == 0 && c->limit != NULL)
+		rc = buf_printf(out, "%climit=%s", buf_left(out) > 0 ? '&' :
+		    '?', c->limit);
+	if (rc == 0 && c->new_address != NULL)
+		rc = buf_printf(out, "&new_address=%s", c->new_address);
+	for (size_t i = 0; rc == 0 && c->redo[i] != NULL; i++)
+		rc = buf_printf(out, "%s%s", i == 0 ? "&redo=" : ",",
+		    c->redo[i]);
+	return rc;
+}
+
+static int
+tell_gateway(struct attempt *a)
+{
+	struct buf	 query;
+	int		 rc;
+
+	buf_init(&query, QUERY_MAX);
+	rc = put_query(a, &query) == 0 && (buf_left(&query) == 0 ||
+	    report_put(a, buf_text(&query))) ? 0 : EXIT_CODE_FAILED;
+	if (rc != 0)
+		cli_fail(a->cli, NULL, "run %s: %s", a->name, a->error);
+	buf_done(&query);
+	return rc;
+}
+
+static int
+decide(struct attempt *a, const char *job)
+{
+	const struct choices	*c = &a->choices;
+	struct buf		 paths;
+	PGresult		*res;
+	int			 rc = 0;
+
+	buf_init(&paths, QUERY_MAX);
+	for (size_t i = 0; rc == 0 && c->pass[i] != NULL; i++)
+		rc = buf_printf(&paths, "%s%s", i > 0 ? " " : "", c->pass[i]);
+	res = rc != 0 ? NULL : db_query(a->cli, "SELECT payonce.run_decide($1, "
+	    "$2, $3, $4, $5, string_to_array($6, ' ')) AS is_known", 6,
+	    (const char *[]){ job, a->id, cli_who(), c->rebuy_below,
+	    c->rebuy_total != NULL ? c->rebuy_total : REBUY_TOTAL,
+	    buf_text(&paths) });
+	rc = res != NULL && db_bool(res, 0, "is_known") ? 0 : EXIT_CODE_FAILED;
+	if (res != NULL && rc != 0)
+		cli_fail(a->cli, "give the service's payonce.conf with -c",
+		    "that database is not the one of the gateway at %s",
+		    a->origin);
+	PQclear(res);
+	buf_done(&paths);
+	return rc;
+}
+
+static int
+tell_database(struct attempt *a)
+{
+	const struct retry_options	 o = { .actor = cli_who(),
+	    .note = "run --retry-parked", .is_yes = a->choices.is_yes };
+	const char			*conf_path = a->cli->conf_path;
+	char				 job[24];
+	int				 rc;
+
+	(void)snprintf(job, sizeof(job), "%lld",
+	    (long long)json_count(report_member(a, "job_id")));
+	if (a->own != NULL)
+		a->cli->conf_path = a->own->conf;
+	if ((rc = db_open(a->cli)) == 0)
+		rc = decide(a, job);
+	if (rc != 0 && a->own == NULL)
+		cli_fail(a->cli, "an operator can run this command with -c and "
+		    "your client key, or decide with `payonce resolve`",
+		    "at a service, --retry-parked needs an operator's rights");
+	if (rc == 0 && a->choices.retries_parked)
+		rc = parked_retry(a->cli, job, &o, stderr);
+	db_close(a->cli);
+	a->cli->conf_path = conf_path;
+	return rc;
+}
+
+int
+choices_apply(struct attempt *a)
+{
+	const struct choices	*c = &a->choices;
+	const bool		 needs_operator = c->rebuy_below != NULL ||
+				    c->pass[0] != NULL || c->retries_parked;
+	int			 rc;
+
+	if (report_is_old(a) && (needs_operator || c->redo[0] != NULL ||
+	    c->new_address != NULL)) {
+		cli_fail(a->cli, "upgrade payonce there", "the gateway at %s "
+		    "is too old for these options", a->origin);
+		return EXIT_CODE_FAILED;
+	}
+	if (report_member(a, "moved/0").at != NULL && c->new_address == NULL)
+		return refuse_address(a);
+	if ((rc = tell_gateway(a)) != 0)
+		return rc;
+	if (c->pass[0] != NULL &&
+	    jtext_type(report_member(a, "budget")) == JTEXT_STRING)
+		return refuse_pass(a);
+	return needs_operator ? tell_database(a) : 0;
+}

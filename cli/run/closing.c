@@ -1,0 +1,283 @@
+/*
+ * closing.c - the closing lines of an attempt: what stopped it and the way on,
+ * why it missed, and last what it cost.
+ */
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/run/run.h"
+#include "common/mem.h"
+#include "common/num.h"
+#include "common/text.h"
+#include "provider/json.h"
+
+enum { TEXT_MAX = 1024, MONEY_MAX = 96 };
+
+static const struct {
+	const char	*code, *words;
+} causes[] = {
+	{ "outcome_unknown", "parked" },
+	{ "run_limit", "over the limit" },
+	{ "budget_exceeded", "over a budget" },
+	{ "no_price", "without a price under a budget" },
+	{ "no_such_path", "to a path that is not served" },
+	{ "no_such_model", "for a model that is not served" },
+	{ "no_such_client", "with an unknown key" },
+	{ "kind_held", "while their kind was held" },
+	{ "purged", "whose answer was purged" },
+	{ "run_killed", "after it was killed" },
+	{ NULL, "with the error " }
+};
+
+static long long
+count_of(struct jtext v)
+{
+	const int64_t	 n = json_count(v);
+
+	return n > 0 ? n : 0;
+}
+
+static long long
+total(const struct attempt *a, const char *name)
+{
+	return count_of(report_member(a, name));
+}
+
+/* Text of the program's or the provider's, made safe for a terminal. */
+static const char *
+text_of(struct jtext v, const char *absent, char ret[TEXT_MAX])
+{
+	char	*text = NULL;
+
+	if (jtext_type(v) == JTEXT_STRING)
+		(void)jtext_dup_text(v, &text);
+	(void)strlcpy(ret, text != NULL ? text : absent, TEXT_MAX);
+	mem_free(text);
+	text_clean(ret, strlen(ret));
+	for (unsigned char *at = (unsigned char *)ret; *at != '\0'; at++)
+		if (*at < ' ' || *at == 0x7f)
+			*at = '?';
+		else if (*at == 0xc2 && at[1] < 0xa0)
+			at[0] = at[1] = '?';
+	return ret;
+}
+
+static struct jtext
+cause_of(const struct attempt *a, const char *code)
+{
+	struct jtext_iter	 it;
+	struct jtext		 cause;
+
+	jtext_iter_init(&it, report_member(a, "causes"));
+	while (jtext_iter_next(&it, NULL, &cause))
+		if (jtext_is(jtext_child(cause, "code"), code))
+			return cause;
+	return (struct jtext){ 0 };
+}
+
+static void
+print_money(const struct attempt *a, const char *name, const char *word)
+{
+	struct jtext_iter	 it;
+	struct jtext		 key, sum;
+	char			 amount[TEXT_MAX], currency[TEXT_MAX];
+	char			 money[MONEY_MAX];
+	int			 n = 0;
+
+	jtext_iter_init(&it, report_member(a, name));
+	while (it.is_object && jtext_iter_next(&it, &key, &sum)) {
+		words_money(text_of(sum, "0", amount), text_of(key, "",
+		    currency), money, sizeof(money));
+		(void)fprintf(stderr, "%s%s", n++ > 0 ? " + " : "", money);
+	}
+	(void)fprintf(stderr, "%s %s", n == 0 ? "$0.00" : "", word);
+}
+
+static void
+print_refused(const struct attempt *a)
+{
+	struct jtext_iter	 it;
+	struct jtext		 cause;
+	char			 code[TEXT_MAX], path[TEXT_MAX];
+	const char		*comma = ":";
+	size_t			 i;
+
+	(void)fprintf(stderr, "payonce: it refused %lld of the program's calls",
+	    total(a, "refused"));
+	jtext_iter_init(&it, report_member(a, "causes"));
+	while (jtext_iter_next(&it, NULL, &cause)) {
+		(void)text_of(jtext_child(cause, "code"), "", code);
+		for (i = 0; causes[i].code != NULL &&
+		    strcmp(causes[i].code, code) != 0;)
+			i++;
+		if (strcmp(code, "passed") == 0)
+			continue;
+		(void)fprintf(stderr, "%s %lld %s%s", comma,
+		    count_of(jtext_child(cause, "calls")), causes[i].words,
+		    causes[i].code != NULL ? "" : code);
+		if (*text_of(jtext_child(cause, "path"), "", path) != '\0')
+			(void)fprintf(stderr, " (%s%s)", path, count_of(
+			    jtext_child(cause, "paths")) > 1 ? " and others" :
+			    "");
+		comma = ",";
+	}
+	(void)fputc('\n', stderr);
+}
+
+static void
+advise_parked(const struct attempt *a)
+{
+	const long long	 n = total(a, "parked");
+	char		 show[TEXT_MAX];
+
+	(void)fprintf(stderr, "payonce: %lld call%s parked: %s response was "
+	    "lost, and may have been billed%s.\n", n, n == 1 ? " is" : "s are",
+	    n == 1 ? "its" : "each", a->choices.rebuy_below == NULL ? "" :
+	    ". --rebuy-below buys again only if the program retries, the call "
+	    "has a price below that amount, and the total allows it");
+	(void)snprintf(show, sizeof(show), "show %lld", total(a,
+	    "parked_task"));
+	if (a->own != NULL || a->cli->conf_path != NULL) {
+		(void)fprintf(stderr, "  To look at %s:\n", n == 1 ? "it" :
+		    "the first");
+		again_print_verb(a, show);
+	}
+	(void)fprintf(stderr, "  To buy %s again and go on%s:\n", n == 1 ?
+	    "it" : "them", a->own != NULL ? "" : ", with an operator's rights");
+	again_print(isatty(STDIN_FILENO) == 1 ? "--retry-parked" :
+	    "--retry-parked --yes", NULL);
+}
+
+/* Twice as much, and at least a dollar more: that admits most text calls. */
+static void
+advise_limit(const struct attempt *a)
+{
+	char	 limit[TEXT_MAX], text[TEXT_MAX] = "none";
+
+	(void)text_of(report_member(a, "limit"), "0", limit);
+	(void)num_decimal_add(limit, decimal_is_above(limit, "1") ? limit : "1",
+	    text, sizeof(text));
+	(void)fputs("  To go on under a higher limit:\n", stderr);
+	again_print("--limit", text);
+}
+
+static void
+advise_refused(const struct attempt *a)
+{
+	const bool	 has_limit = jtext_type(report_member(a, "limit")) ==
+			    JTEXT_STRING;
+	const struct jtext unlisted = cause_of(a, "no_such_path");
+	char		 path[TEXT_MAX];
+
+	if (has_limit && cause_of(a, "no_price").at != NULL) {
+		(void)fputs("  To go on without the limit:\n", stderr);
+		again_print("--limit", "none");
+	} else if (has_limit && cause_of(a, "run_limit").at != NULL)
+		advise_limit(a);
+	if (unlisted.at != NULL && a->own != NULL &&
+	    jtext_type(report_member(a, "budget")) != JTEXT_STRING) {
+		(void)fputs("  To forward that path, without protection:\n",
+		    stderr);
+		again_print("--pass", text_of(jtext_child(unlisted, "path"),
+		    "/", path));
+	}
+}
+
+static void
+print_difference(const struct attempt *a)
+{
+	const struct jtext	 d = report_member(a, "difference");
+	const long long		 unused = count_of(jtext_child(d, "unused"));
+	char			 text[TEXT_MAX];
+
+	(void)fprintf(stderr, "payonce: calls were bought while %lld earlier "
+	    "answer%s unused. Task %lld differs from task %lld", unused,
+	    unused == 1 ? " stayed" : "s stayed", count_of(jtext_child(d,
+	    "task")), count_of(jtext_child(d, "old_task")));
+	if (jtext_type(jtext_child(d, "path")) != JTEXT_STRING) {
+		(void)fputs(" in its address, its path, a header, or the order "
+		    "within a schema.\n", stderr);
+		return;
+	}
+	(void)fprintf(stderr, " at %s:\n", text_of(jtext_child(d, "path"), "",
+	    text));
+	(void)fprintf(stderr, "    before  %s\n", text_of(jtext_child(d, "old"),
+	    "(absent)", text));
+	(void)fprintf(stderr, "    now     %s\n", text_of(jtext_child(d, "new"),
+	    "(absent)", text));
+}
+
+/* After a refusal of ours the last answer is hardly the cause. */
+static void
+print_last(const struct attempt *a)
+{
+	char	 task[24];
+
+	(void)snprintf(task, sizeof(task), "%lld", total(a, "last_task"));
+	(void)fprintf(stderr, "payonce: the last call that the program "
+	    "received is task %s.\n", task);
+	if (total(a, "refused") + total(a, "parked") > 0)
+		return;
+	(void)fputs("  If that answer made it fail, buy it anew and keep the "
+	    "others:\n", stderr);
+	again_print("--redo", task);
+}
+
+static void
+print_sums(const struct attempt *a)
+{
+	static const char *const counts[][2] = {
+	    { "parked", "with an unknown outcome" },
+	    { "rebought", "bought again" }, { "unpriced", "without a price" },
+	    { "refused", "refused" } };
+
+	(void)fprintf(stderr, "payonce: run %s: %lld replayed, ", a->name,
+	    total(a, "replayed"));
+	print_money(a, "saved", "saved");
+	(void)fprintf(stderr, "; %lld bought, ", total(a, "bought"));
+	print_money(a, "spent", "spent");
+	if (!jtext_is_empty(report_member(a, "at_risk"))) {
+		(void)fputs("; ", stderr);
+		print_money(a, "at_risk", "at risk");
+	}
+	for (size_t i = 0; i < sizeof(counts) / sizeof(*counts); i++)
+		if (total(a, counts[i][0]) > 0)
+			(void)fprintf(stderr, "; %lld %s", total(a,
+			    counts[i][0]), counts[i][1]);
+	(void)fputc('\n', stderr);
+}
+
+void
+closing_print(const struct attempt *a, bool has_failed)
+{
+	const struct jtext	 passed = cause_of(a, "passed");
+	char			 path[TEXT_MAX];
+
+	if (a->cli->is_json) {
+		(void)fprintf(stderr, "%s\n", buf_text(&a->report));
+		return;
+	}
+	if (!report_is_old(a) && total(a, "arrived") == 0 &&
+	    jtext_is_empty(report_member(a, "causes")))
+		(void)fputs("payonce: warning: no call arrived. If the program "
+		    "made any, it did not read its SDK's base URL from the "
+		    "environment, and nothing was protected.\n", stderr);
+	if (passed.at != NULL)
+		(void)fprintf(stderr, "payonce: warning: --pass forwarded %lld "
+		    "unprotected and uncounted: %s%s\n",
+		    count_of(jtext_child(passed, "calls")),
+		    text_of(jtext_child(passed, "path"), "", path),
+		    count_of(jtext_child(passed, "paths")) > 1 ? " and others" :
+		    "");
+	if (jtext_type(report_member(a, "difference")) == JTEXT_OBJECT)
+		print_difference(a);
+	if (has_failed && total(a, "last_task") > 0)
+		print_last(a);
+	if (total(a, "refused") > 0) {
+		print_refused(a);
+		advise_refused(a);
+	}
+	if (total(a, "parked_task") > 0)
+		advise_parked(a);
+	print_sums(a);
+}

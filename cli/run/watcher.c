@@ -1,0 +1,86 @@
+/*
+ * watcher.c - a process beside the command that speaks for payonce run.
+ *
+ * It says once that calls are waiting.  And if payonce run is killed, the
+ * kernel ends only the command's first process, so the watcher tells the
+ * gateway to refuse the others.  It has a session of its own, to outlive a
+ * signal to the process group.
+ */
+#include <sys/wait.h>
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "cli/run/run.h"
+#include "common/fdutil.h"
+#include "provider/json.h"
+
+enum { POLL_MS = 1000 };
+
+static bool
+say_waiting(struct attempt *a)
+{
+	char	 kind[64] = "";
+
+	if (!report_get(a, "?waiting") ||
+	    jtext_type(report_member(a, "waiting")) != JTEXT_OBJECT)
+		return false;
+	json_copy(report_member(a, "waiting/kind"), kind, sizeof(kind));
+	(void)fprintf(stderr, "payonce: run %s: calls are waiting while %lld "
+	    "run: ", a->name, (long long)json_count(report_member(a,
+	    "waiting/running")));
+	if (jtext_is(report_member(a, "waiting/for"), "reservation"))
+		(void)fputs("each reserves the most that it can cost under the "
+		    "limit. A lower max_tokens or a higher limit lets more run "
+		    "at once.\n", stderr);
+	else
+		(void)fprintf(stderr, "that is the concurrency of %s. %s\n",
+		    kind, a->own != NULL ? "--concurrency N raises it." :
+		    "It is set in the service's payonce.conf.");
+	return true;
+}
+
+static void
+watch(struct attempt *a, int fd)
+{
+	struct pollfd	 parent = { fd, POLLIN, 0 };
+	bool		 is_said = a->cli->is_json;
+
+	(void)setsid();
+	(void)close(STDIN_FILENO);
+	(void)dup2(STDERR_FILENO, STDOUT_FILENO);
+	(void)signal(SIGPIPE, SIG_IGN);
+	while (poll(&parent, 1, is_said ? -1 : POLL_MS) <= 0)
+		is_said = is_said || say_waiting(a);
+	if (report_put(a, "?killed") && !a->cli->is_json)
+		(void)fprintf(stderr, "payonce: run %s was killed; what is "
+		    "left of its command can buy nothing more\n", a->name);
+}
+
+void
+watcher_start(struct attempt *a)
+{
+	int	 fds[2];
+
+	if (report_is_old(a) || pipe2(fds, O_CLOEXEC) != 0)
+		return;
+	if ((a->watcher = fork()) == 0) {
+		fd_close(&fds[1]);
+		watch(a, fds[0]);
+		_exit(0);
+	}
+	fd_close(&fds[0]);
+	a->watcher_fd = fds[1];
+}
+
+void
+watcher_stop(struct attempt *a)
+{
+	if (a->watcher > 0) {
+		(void)kill(a->watcher, SIGKILL);
+		(void)waitpid(a->watcher, NULL, 0);
+	}
+	fd_close(&a->watcher_fd);
+}
