@@ -10,6 +10,7 @@
 #include "common/num.h"
 #include "common/text.h"
 #include "provider/json.h"
+#include "provider/parts.h"
 
 enum { TEXT_MAX = 1024, MONEY_MAX = 96 };
 
