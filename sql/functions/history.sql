@@ -399,6 +399,11 @@ BEGIN
 	 WHERE t.id = a.id AND t.attempt < a.attempt
 	   AND t.status IN ('WAITING', 'PENDING', 'RUNNING',
 	    'OUTCOME_UNKNOWN');
+	-- The reservation was lost with the mark, but budgets must count the request.
+	UPDATE payonce.generation_task t SET (cost_estimated, currency) = (
+		SELECT e.cost, coalesce(e.currency, t.currency)
+		  FROM payonce.estimate(t.kind, nullif(t.input, '{}'), t.model) e)
+	 WHERE t.id = ANY (v_ids) AND t.cost_estimated IS NULL;
 	UPDATE payonce.generation_task t SET status = 'PENDING'
 	 WHERE t.id = ANY (v_ids) AND t.status = 'WAITING';
 	UPDATE payonce.generation_task t

@@ -374,6 +374,21 @@ START_TEST(what_is_told_is_not_parked)
 }
 END_TEST
 
+START_TEST(a_lost_mark_counts_its_estimate)
+{
+	PGconn	*db = sqltask_new_db();
+	long	 task = sqltask_make(db, "pending");
+
+	pgtest_exec(db, "INSERT INTO payonce.kind (kind, estimate, by_host)"
+	    " SELECT DISTINCT kind, 3, 'h' FROM payonce.generation_task;"
+	    " SELECT payonce.recollect('h', '{%ld}', '{1}', '{sent}', '{0}')",
+	    task);
+	ck_assert_int_eq(pgtest_int(db, "SELECT sum(coalesce(cost_estimated,"
+	    " 0))::int FROM payonce.generation_task"), 3);
+	PQfinish(db);
+}
+END_TEST
+
 int
 main(int argc, char **argv)
 {
@@ -391,5 +406,6 @@ main(int argc, char **argv)
 	tcase_add_test(tc, refused_and_looked_up);
 	tcase_add_test(tc, many_at_once);
 	tcase_add_test(tc, what_is_told_is_not_parked);
+	tcase_add_test(tc, a_lost_mark_counts_its_estimate);
 	return suite_run(suite);
 }
