@@ -26,6 +26,14 @@ def class_of(books: verdict.Books, tag: str) -> str:
         ", in lost commits" if books.forgetting(tag) else "")
 
 
+def is_forbidden(books: verdict.Books, tag: str) -> bool:
+    """Whether the order may not be billed.  A purged key that was not billed since may be."""
+    if not (charges := books.of("charge", tag)):
+        return any(cancel["verdict"] == "canceled" for cancel in books.of("cancel", tag))
+    return bool(books.orders[tag]["is_batch"]) or all(
+        gone["began"] < charges[-1]["at"] for gone in books.of("gone", tag))
+
+
 def offenders(books: verdict.Books) -> collections.Counter[str]:
     return collections.Counter(
         tag for name in CHECKS for text in verdict.CHECKS[name](books)
@@ -35,8 +43,7 @@ def offenders(books: verdict.Books) -> collections.Counter[str]:
 def rates(events: list[Event]) -> dict[str, list[int]]:
     """For each class, how many forged charges were caught, and how many were made."""
     books, end = verdict.Books(events), events[-1]["at"]
-    tags = [tag for tag in books.orders if books.of("charge", tag) or any(
-        cancel["verdict"] == "canceled" for cancel in books.of("cancel", tag))]
+    tags = [tag for tag in books.orders if is_forbidden(books, tag)]
     forged = [{"event": "charge", "at": end, "tag": tag, "task": -number, "content": "forged",
                "host": ([{"host": "north"}] + books.of("charge", tag))[-1]["host"]}
               for number, tag in enumerate(tags, 1)]
