@@ -123,13 +123,35 @@ put_vendor(const struct plan *p, const struct vendor *v, struct buf *text)
 		base = desc_find(conf_find_provider(p->conf, api)->desc,
 		    "base");
 		if (v->base[0] != '\0' && (base == NULL ||
-		    !text_is_same(base->file, p->site->conf)) && buf_printf(
-		    text, "provider %s { base = '%s%s' }\n", api, v->base,
-		    rest_of_base(base, v->base)) != 0)
+		    !text_is_same(base->file, p->site->conf)) &&
+		    settings_put_base(text, api, v->base, rest_of_base(base,
+		    v->base)) != 0)
 			return EXIT_CODE_FAILED;
 		rc = put_kind(p, api, text);
 	}
 	return rc;
+}
+
+/* The URL is lost if it was put into a section that is commented out. */
+static int
+check_bases(const struct plan *p, const struct conf *conf,
+    const struct vendor *v)
+{
+	const struct desc_item	*base;
+	const char		*api;
+	size_t			 at = 0;
+
+	while (v->base[0] != '\0' &&
+	    (api = vendor_next_api(p, v, &at)) != NULL) {
+		base = desc_find(conf_find_provider(conf, api)->desc, "base");
+		if (base != NULL && text_is_same(base->file, p->site->conf))
+			continue;
+		cli_fail(p->site->cli, "remove the comment that has its "
+		    "section from the settings", "%s cannot be pointed at %s",
+		    api, v->base);
+		return EXIT_CODE_FAILED;
+	}
+	return 0;
 }
 
 static const struct vendor *
@@ -229,6 +251,8 @@ add_vendors(struct plan *p, const struct buf *request, struct buf *text,
 	if (rc == 0)
 		rc = write_and_load(p, text, "correct the options, or the file "
 		    "given to --settings", &conf);
+	for (i = 0; rc == 0 && i < count; i++)
+		rc = check_bases(p, conf, &list[i]);
 	if (rc == 0 && is_given)
 		rc = settings_save(p, list, count);
 	for (i = 0; i < count; i++) {

@@ -71,6 +71,9 @@ int	 settings_check(const struct plan *, const struct vendor *,
 /* Remembers the settings, and that they were given with these keys. */
 int	 settings_save(const struct plan *, const struct vendor *,
 	    size_t count);
+/* Adds a base URL to the provider's section in text, or appends a section. */
+int	 settings_put_base(struct buf *text, const char *provider,
+	    const char *base, const char *rest);
 /* Names the remembered settings that apply. */
 void	 settings_announce(const struct plan *);
 

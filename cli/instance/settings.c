@@ -5,6 +5,7 @@
  * hold an address, to which a later command's key must not go by accident.
  * settings.keys has the digests of the keys that they were given with.
  */
+#include <regex.h>
 #include <string.h>
 
 #include "cli/cli.h"
@@ -143,6 +144,35 @@ settings_save(const struct plan *p, const struct vendor *v, size_t count)
 	mem_free(known);
 	mem_free(old);
 	return rc;
+}
+
+/* A file may have only one section for a provider.  The lines do not move. */
+int
+settings_put_base(struct buf *text, const char *provider, const char *base,
+    const char *rest)
+{
+	char		*pattern = mem_printf("^([^#\n]*[[:space:]}])?provider"
+			    "[[:space:]]+[\"']?%s[\"']?[[:space:]]*[{]",
+			    provider);
+	char		*old = mem_strdup(buf_text(text));
+	regex_t		 section;
+	regmatch_t	 found;
+	int		 rc = EXIT_CODE_FAILED;
+
+	if (pattern != NULL && old != NULL &&
+	    regcomp(&section, pattern, REG_EXTENDED | REG_NEWLINE) == 0) {
+		if (regexec(&section, old, 1, &found, 0) == 0) {
+			buf_truncate(text, (size_t)found.rm_eo);
+			rc = buf_printf(text, " base = '%s%s' %s", base, rest,
+			    old + found.rm_eo);
+		} else
+			rc = buf_printf(text, "provider %s { base = '%s%s' }\n",
+			    provider, base, rest);
+		regfree(&section);
+	}
+	mem_free(pattern);
+	mem_free(old);
+	return rc == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
 void

@@ -1,4 +1,7 @@
-"""An ordinary user's home directory, with payonce on the PATH and a vendor on loopback."""
+"""An ordinary user's home directory, with payonce on the PATH and a vendor on loopback.
+
+It also runs in a minimal root, and so imports nothing of the harness that needs libpq.
+"""
 
 import atexit
 import contextlib
@@ -14,10 +17,11 @@ import tempfile
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
-from harness import installation, postgres, processes  # noqa: E402
+from harness import processes  # noqa: E402
 from harness.till import Till  # noqa: E402
 
-SOURCES = installation.SOURCES
+SOURCES = pathlib.Path(__file__).resolve().parents[2]
+PROGRAMS = "payonce", "payonced", "payonce-worker", "payonce-gateway", "payonce-console", "payonce-mock"
 KEY = "made-up-openai-key-0001"
 ASK = """for prompt; do
     curl -sS "$OPENAI_BASE_URL/chat/completions" -H "Authorization: Bearer $OPENAI_API_KEY" \
@@ -31,7 +35,7 @@ def ask(*prompts):
 
 def scratch():
     os.umask(0o022)
-    top = pathlib.Path(tempfile.mkdtemp(prefix="payonce-i.", dir=installation.scratch()))
+    top = pathlib.Path(tempfile.mkdtemp(prefix="payonce-i."))
     atexit.register(shutil.rmtree, top, ignore_errors=True)
     top.chmod(0o755)
     return processes.give(top)
@@ -40,11 +44,11 @@ def scratch():
 @functools.cache
 def programs(build=".", sources=SOURCES):
     """A copy that the ordinary user can reach."""
-    if not postgres.find_programs():
+    if not (shutil.which("initdb") or list(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"))):
         print("SKIP: no PostgreSQL server is installed")
         sys.exit(77)
     top = scratch()
-    for name in (*installation.PROGRAMS, "payonce-console", "payonce-mock"):
+    for name in PROGRAMS:
         shutil.copy(pathlib.Path(build, name), top)
     shutil.copytree(sources / "etc/providers.d", top / "providers.d")
     return top

@@ -19,7 +19,6 @@ suite, root, tarball, wheel = sys.argv[1], *(pathlib.Path(word).resolve() for wo
 python = pathlib.Path(os.environ["PAYONCE_SDK_PYTHON"])
 INSIDE = f"""
 ip link set lo up
-echo 127.0.0.1 vendor.test >>/etc/hosts
 ! command -v cc initdb && ! ldconfig -p | grep -E 'libpq|libcurl|libconfuse' || exit 1
 ldd --version | head -n 1
 rm -rf /etc/ssl /etc/pki /usr/share/zoneinfo /var/lib/payonce-* /root/payonce-*
@@ -57,8 +56,8 @@ for name in "doc", "tests/instance", "tests/lib/harness", "tests/runs":
     shutil.copytree(SOURCES / name, test / name)
 for path in tarball, wheel:
     shutil.copy(path, test)
-run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=vendor.test", "-addext",
-    "subjectAltName=DNS:vendor.test", "-keyout", test / "key.pem", "-out", test / "certificate.pem")
+run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=mock", "-addext",
+    "subjectAltName=IP:127.0.0.1", "-keyout", test / "key.pem", "-out", test / "certificate.pem")
 (test / "both.pem").write_text((test / "key.pem").read_text() + (test / "certificate.pem").read_text())
 # The test and the tutorial's program run on the SDK's Python, which is on nobody's PATH.
 sdk = python.parents[1]

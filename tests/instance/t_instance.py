@@ -130,8 +130,12 @@ class Instance(unittest.TestCase):
         self.assertIn(stub.url, refusal)
         h.run("real", *ask("tag3"), more=re.search(r"--settings \S+", refusal)[0].split())
         self.assertNotIn("remembered", h.run("real", *ask("tag4")))
+        h.write("more.conf", "# provider openai_chat {\nprovider 'openai_chat'\n{ find { url = {} } }")
+        h.run("real", *ask("tag5"), more=["--settings", "more.conf"])
+        h.write("more.conf", "/* provider openai_chat { } */")
+        self.assertIn("comment", h.run("real", "true", more=["--settings", "more.conf"], status=1))
         self.assertEqual((stub.keys, h.till.keys), ({OTHER_KEY}, {KEY}))
-        self.assertEqual(sorted(h.till.charges), ["tag3", "tag4"])
+        self.assertEqual(sorted(h.till.charges), ["tag3", "tag4", "tag5"])
 
     def test_azure_needs_only_its_endpoint(self):
         h = self.enter()

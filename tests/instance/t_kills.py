@@ -64,6 +64,7 @@ def check(command, tags):
     process = h.start(*command)
     out = home.finish(process, None)
     if command[1] == "batch":
+        assert (h.dir / command[5] / "results.csv").exists(), out
         with (h.dir / command[5] / "results.csv").open(encoding="utf-8-sig") as file:
             statuses = [row["status"] for row in csv.DictReader(file)]
         assert set(statuses) <= {"succeeded", "parked"}, out

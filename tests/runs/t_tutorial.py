@@ -6,7 +6,7 @@ output, in order; "..." matches anything.  PAYONCE_PICTURES=DIR saves the tutori
 
 usage: t_tutorial.py [WHEEL|TARBALL [PEM]]
 
-The default is to install from a checkout.  With a certificate and key for vendor.test, the vendor
+The default is to install from a checkout.  With a certificate and key for 127.0.0.1, the vendor
 speaks TLS.
 """
 
@@ -136,7 +136,7 @@ def serve_tls(pem):
     context.load_cert_chain(pem)
     site.till.serve = lambda request, address: Storyteller(
         context.wrap_socket(request, server_side=True), address, site.till)
-    site.environment["OPENAI_BASE_URL"] = f"https://vendor.test:{site.till.server_port}/v1"
+    site.environment["OPENAI_BASE_URL"] = f"https://127.0.0.1:{site.till.server_port}/v1"
 
 
 if not os.access(python := os.environ.get("PAYONCE_SDK_PYTHON", ""), os.X_OK):
