@@ -142,7 +142,9 @@ find_entries(const struct kept *k, int64_t hash, const struct listed **ret)
 	}
 	while (high < count && all[high].hash == hash)
 		high++;
-	*ret = high > low ? &all[low] : NULL;
+	if (high == low)
+		return 0;
+	*ret = &all[low];
 	return high - low;
 }
 
@@ -273,7 +275,7 @@ static bool
 index_slots(struct kept *k)
 {
 	const struct batch	*b = k->output->batch;
-	const struct listed	*e;
+	const struct listed	*e = NULL;
 	char			*text = NULL;
 	size_t			 size = 0, n;
 	FILE			*to = open_memstream(&text, &size);
@@ -309,7 +311,7 @@ is_covered(const struct kept *k, FILE *listing)
 {
 	const struct batch	*b = k->output->batch;
 	int64_t			*tasks = mem_array(b->nrows, sizeof(*tasks));
-	const struct listed	*e;
+	const struct listed	*e = NULL;
 	char			*line = NULL;
 	size_t			 cap = 0, n = 1;
 	ssize_t			 len;
@@ -383,7 +385,7 @@ static bool
 search_listing(struct kept *k, int dir, const char *name)
 {
 	FILE			*file = open_file(dir, name, O_RDONLY);
-	const struct listed	*e;
+	const struct listed	*e = NULL;
 	struct copy		*c;
 	char			*line = NULL;
 	size_t			 cap = 0, n;
