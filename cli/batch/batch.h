@@ -80,6 +80,7 @@ struct batch {
 	size_t			 ncolumns;
 	bool			 has_semicolons;
 	FILE			*workbook;		/* NULL: it is text */
+	struct xlsx_report	 report;		/* on that */
 	struct former		*former;		/* NULL: not needed */
 	void			*seen;			/* see key_see() */
 	struct buf		 filled;		/* scratch for a row */
@@ -166,6 +167,8 @@ void	former_done(struct batch *);
 
 /* workbook.c: decode_open() that also takes .xlsx; NULL after the error */
 FILE	*workbook_open(struct batch *);
+/* After a bad header: the table may be on another sheet. */
+void	workbook_name_sheets(const struct batch *);
 FILE	*workbook_convert(const struct batch *, enum xlsx_reading);
 
 /* check.c: what is plainly not meant */

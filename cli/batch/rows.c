@@ -448,6 +448,8 @@ rows_read(struct batch *b)
 		(void)complain(&r, "temporary file: %s", strerror(errno));
 	if (r.errors == 0 && b->nrows == 0)
 		(void)complain(&r, "the file has no rows");
+	if (b->nrows == 0)
+		workbook_name_sheets(b);
 	if (r.errors > 0)
 		cli_fail(b->cli, "correct the file and run the command again",
 		    "%snothing was bought", r.errors >= ERRORS_MAX ?

@@ -90,10 +90,23 @@ report_hidden_sheet(const struct batch *b, const struct xlsx_report *report)
 	return !b->is_earlier;
 }
 
+void
+workbook_name_sheets(const struct batch *b)
+{
+	char	*read = quote_name(b->report.sheet);
+	char	*all = term_clean(b->report.sheets);
+
+	if (b->report.nsheets > 1 && read != NULL && all != NULL)
+		cli_fail(b->cli, NULL, "%s: the sheet %s was read; --sheet "
+		    "chooses among %s", b->path, read, all);
+	mem_free(read);
+	mem_free(all);
+}
+
 FILE *
 workbook_open(struct batch *b)
 {
-	struct xlsx_report	 report;
+	struct xlsx_report	*report = &b->report;
 	char			 error[DECODE_ERROR_MAX];
 	FILE			*out;
 
@@ -109,17 +122,17 @@ workbook_open(struct batch *b)
 	}
 	/* A member of an input needs the bare number. */
 	if ((out = convert(b, b->prompt.text != NULL ? XLSX_WITH_UNITS :
-	    XLSX_VALUES, &report)) == NULL)
+	    XLSX_VALUES, report)) == NULL)
 		return NULL;
-	if (report.hidden_sheet[0] != '\0' &&
-	    !report_hidden_sheet(b, &report)) {
+	if (report->hidden_sheet[0] != '\0' &&
+	    !report_hidden_sheet(b, report)) {
 		(void)fclose(out);
 		return NULL;
 	}
-	if (report.hidden_rows > 0)
+	if (report->hidden_rows > 0)
 		cli_fail(b->cli, NULL, "%s: line %s: warning: hidden or "
 		    "filtered rows are bought like the others (%zu in all); "
 		    "delete those that you do not want", b->path,
-		    report.hidden_list, report.hidden_rows);
+		    report->hidden_list, report->hidden_rows);
 	return out;
 }

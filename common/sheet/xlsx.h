@@ -24,6 +24,8 @@ enum xlsx_reading {
 struct xlsx_report {
 	char	sheet[XLSX_NAME_MAX];		/* that was read */
 	char	hidden_sheet[XLSX_NAME_MAX];	/* that was skipped, or "" */
+	char	sheets[300];			/* all, quoted */
+	size_t	nsheets;
 	size_t	hidden_rows;			/* with values; they are read */
 	char	hidden_list[80];		/* the first: "3, 7" */
 	char	error[512];

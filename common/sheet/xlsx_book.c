@@ -26,7 +26,6 @@ struct opening {
 	const char		*wanted;	/* the sheet's name, or NULL */
 	char			 dir[XLSX_PATH_MAX];	/* "" or "xl/" */
 	struct buf		 links;		/* of struct link */
-	char			 names[300];	/* of the worksheets */
 	char			**codes;	/* custom formats by id */
 	int64_t			 last_id;	/* of those */
 	struct buf		 style_ids;	/* of int64_t */
@@ -115,16 +114,17 @@ take_sheet(struct opening *o, const char **attributes)
 	const char		*state = xlsx_attribute(attributes, "state");
 	const char		*path = find_link(o, "worksheet",
 				    xlsx_attribute(attributes, "id"));
-	const bool		 is_first = o->names[0] == '\0';
+	const size_t		 len = strlen(b->report->sheets);
+	const bool		 is_first = b->report->nsheets == 0;
 	const bool		 is_hidden = strcasestr(state, "hidden") !=
 				    NULL;
 
 	if (path == NULL)	/* a chart or a macro */
 		return;
-	(void)strlcat(o->names, is_first ? "\"" : ", \"", sizeof(o->names));
-	(void)strlcat(o->names, name, sizeof(o->names));
-	(void)strlcat(o->names, is_hidden ? "\" (hidden)" : "\"",
-	    sizeof(o->names));
+	b->report->nsheets++;
+	(void)snprintf(b->report->sheets + len, sizeof(b->report->sheets) - len,
+	    "%s\"%s\"%s", is_first ? "" : ", ", name, is_hidden ? " (hidden)" :
+	    "");
 	if (o->wanted == NULL && is_first && is_hidden)
 		(void)strlcpy(b->report->hidden_sheet, name, XLSX_NAME_MAX);
 	if (b->sheet_path[0] != '\0' || (o->wanted != NULL ?
@@ -277,11 +277,11 @@ read_workbook(struct opening *o)
 	(void)xlsx_parse(b, rels, &links, o);
 	(void)xlsx_parse(b, path, &(struct xlsx_handlers){ on_workbook, NULL,
 	    NULL }, o);
-	if (o->names[0] == '\0')
+	if (b->report->nsheets == 0)
 		(void)xlsx_fail(b, PO_EINVAL, "it has no worksheet");
 	else if (b->sheet_path[0] == '\0')
 		(void)xlsx_fail(b, PO_ENOENT, "it has no such sheet, but %s",
-		    o->names);
+		    b->report->sheets);
 }
 
 /* Both parts are optional, and not every program links to them. */
@@ -308,7 +308,7 @@ convert(struct opening *o, FILE *out)
 		read_styles(o, path);
 	if (b->rc == 0 && xlsx_write_sheet(b, out) == PO_EOF)
 		(void)xlsx_fail(b, PO_ENOENT, "the sheet \"%s\" is empty; its "
-		    "sheets are %s", b->report->sheet, o->names);
+		    "sheets are %s", b->report->sheet, b->report->sheets);
 }
 
 int

@@ -79,6 +79,8 @@ class Layout(Case):
         self.assertEqual(self.ask(saved("hidden-sheet.xlsx"), "--sheet", "sheet1"), ["last year's ticket"])
         self.ask(saved("hidden-sheet.xlsx"), "--sheet", "none", status=1)
         self.assertIn('"Sheet1" (hidden), "Sheet2"', rig.stderr)
+        self.ask(saved("hidden-sheet.xlsx"), "--sheet", "Sheet2", prompt="{{other}}", status=1)
+        self.assertIn("--sheet chooses among", rig.stderr)
 
     def test_merged(self):
         self.assertEqual(self.ask(saved("merged.xlsx"), prompt="{{team}} {{text}}"), ["billing one", "billing two"])
