@@ -251,7 +251,10 @@ child_wait(struct site *s, int timeout_ms, struct child_end *other)
 		due = c->pid == 0 ? c->start_at : c->kill_at;
 		if (!mono_is_set(due) || mono_left_ms(due) > 0)
 			continue;
-		if (c->pid != 0) {
+		if (c->pid != 0 && c->stop_signal == SIGINT) {
+			(void)kill(c->pid, c->stop_signal = SIGQUIT);
+			c->kill_at = mono_add_ms(mono_now(), STOP_MS);
+		} else if (c->pid != 0) {
 			cli_fail(s->cli, NULL, "%s did not stop in time; it is "
 			    "killed", c->name);
 			(void)kill(c->pid, SIGKILL);
@@ -295,7 +298,8 @@ child_stop(struct site *s, enum child_index i)
 		(void)fflush(stdout);
 	}
 	(void)kill(c->pid, c->stop_signal);
-	c->kill_at = mono_add_ms(mono_now(), s->is_real ? SITE_STOP_MS :
+	c->kill_at = mono_add_ms(mono_now(), i == CHILD_POSTGRES ?
+	    SITE_FAST_MS : s->is_real && i == CHILD_SUPERVISOR ? SITE_STOP_MS :
 	    STOP_MS);
 }
 

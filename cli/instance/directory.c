@@ -282,8 +282,12 @@ directory_take(struct site *s, const char *dir)
 	char	 path[SITE_PATH_MAX];
 	int	 rc;
 
-	if ((rc = make_directory(s, dir)) != 0 || (rc = check_unused(s)) != 0 ||
-	    (rc = directory_check_owner(s->cli, s->dir)) != 0 ||
+	if ((rc = make_directory(s, dir)) != 0 || (rc = check_unused(s)) != 0)
+		return rc;
+	/* A sandbox holds no real key, so root may take any empty directory. */
+	if (!s->is_real && geteuid() == 0 && !has_file(s, SITE_LOCK))
+		(void)!chown(s->dir, 0, 0);
+	if ((rc = directory_check_owner(s->cli, s->dir)) != 0 ||
 	    (geteuid() == 0 && (rc = give_up_root(s)) != 0))
 		return rc;
 	if (chmod(s->dir, 0700) == -1 || access(s->dir, W_OK | X_OK) == -1)

@@ -219,8 +219,8 @@ reach(const struct cli *cli, struct instance *o, const struct buf *request)
 				break;
 			continue;
 		}
-		if (!is_said && answer == ANSWER_GIVEN &&
-		    mono_diff_ms(mono_now(), began) > SILENT_MS) {
+		if (!is_said && mono_diff_ms(mono_now(), began) >
+		    (answer == ANSWER_GIVEN ? SILENT_MS : 10 * SILENT_MS)) {
 			cli_fail(cli, NULL, "waiting for %s: %s", o->state,
 			    why);
 			is_said = true;

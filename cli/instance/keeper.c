@@ -235,8 +235,13 @@ admit(struct keeper *k, enum instance_role role, struct buf *request,
 	const bool	 is_batch = role == INSTANCE_BATCH;
 	int		 rc;
 
-	if (!text_is_same(message_get(request, "version"), PACKAGE_VERSION))
-		return ask_to_wait("payonce " PACKAGE_VERSION " runs there");
+	/* After an upgrade or a move, the command needs its own keeper. */
+	if (!text_is_same(message_get(request, "version"), PACKAGE_VERSION) ||
+	    access(k->site.place.payonced, X_OK) != 0) {
+		k->site.is_stopped |= count_roles(k, ~0u) == 0;
+		return ask_to_wait("an earlier installation of payonce runs "
+		    "there");
+	}
 	if (k->site.is_stopped ||
 	    (role >= INSTANCE_RUN && k->state == STATE_STOPPING))
 		return ask_to_wait("an earlier command's requests are ending");

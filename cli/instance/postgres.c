@@ -178,6 +178,17 @@ find_process(const struct site *s, const char *name)
 	return pid;
 }
 
+static bool
+is_stopping(const struct site *s)
+{
+	char		*text = directory_read(s, "pg/postmaster.pid");
+	const bool	 is_so = text != NULL &&
+			    strstr(text, "\nstopping") != NULL;
+
+	mem_free(text);
+	return is_so;
+}
+
 /*
  * The server of a killed predecessor may still be shutting down.  Once none of
  * its processes is left, its lock files are stale, whatever pid they name.
@@ -190,7 +201,10 @@ clear_former(struct site *s)
 	int			 pid;
 
 	while ((pid = find_process(s, "pg")) != 0 ||
-	    (pid = find_process(s, "pg.new")) != 0)
+	    (pid = find_process(s, "pg.new")) != 0) {
+		if (mono_left_ms(deadline) < FORMER_MS - SITE_FAST_MS &&
+		    is_stopping(s))
+			(void)kill(pid, SIGQUIT);
 		if (mono_left_ms(deadline) == 0 ||
 		    !child_wait(s, TICK_MS, NULL)) {
 			cli_fail(s->cli, "stop that process, and run this "
@@ -198,6 +212,7 @@ clear_former(struct site *s)
 			    "in %s, as process %d", s->dir, pid);
 			return EXIT_CODE_FAILED;
 		}
+	}
 	(void)unlink(directory_path(s, "pg/postmaster.pid", path));
 	(void)unlink(directory_path(s, "run/.s.PGSQL.5432.lock", path));
 	return 0;

@@ -117,8 +117,9 @@ static bool
 add_vendor(struct buf *m, const struct sdk *s, const char *key)
 {
 	const char	*variable = sdk_variable(s->urls);
-	const char	*url = variable != NULL ? getenv(variable) : "";
-	const char	*path = variable != NULL ? s->path : "";
+	const char	*value = variable != NULL ? getenv(variable) : NULL;
+	const char	*url = value != NULL ? value : "";
+	const char	*path = value != NULL ? s->path : "";
 	size_t		 len = strlen(url);
 
 	while (len > 1 && url[len - 1] == '/')

@@ -32,6 +32,11 @@ struct cli;
 #define SITE_PATH_MAX	(PATH_MAX + 64)
 /* Longer than the default stop_timeout: a paid request may be in flight. */
 #define SITE_STOP_MS	150000
+/*
+ * A fast shutdown hangs if it arrives while PostgreSQL is restarting after a
+ * crash.  An immediate one follows after this time; it loses no commit.
+ */
+#define SITE_FAST_MS	5000
 
 enum { GATEWAY_PORT = 8790, CONSOLE_PORT = 8791 };
 

@@ -38,7 +38,7 @@ try:
             foreign = re.findall(r" /(?:usr/)?lib\S*/(?!libnss)(lib\w{4,}\.so\S*)", text)
             assert all(re.match("lib(pthread|resolv|util|cap)", name) for name in foreign), foreign
         home.finish(holder)
-        h.await_stop()
+    h.await_stop()
     # The users of earlier bundles have states of this version.
     assert (h.state / "pg/PG_VERSION").read_text() == "17\n"
     # A system installation opens the bundle's state, and the reverse.

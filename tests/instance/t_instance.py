@@ -203,6 +203,19 @@ class Instance(unittest.TestCase):
         h.till.gate.set()
         self.assertEqual(counts(h.run("video", *predict, **keys)), (1, 0))
 
+    def test_a_shutdown_that_hangs_is_ended(self):
+        h = self.enter()
+        for kills_keeper in False, True:
+            holder = h.hold()
+            keeper = h.keeper()
+            checkpointer, = (p for p in processes.family({keeper.session}) if "checkpointer" in p.title)
+            processes.send(checkpointer, signal.SIGSTOP)
+            finish(holder)
+            if kills_keeper:
+                processes.send(keeper, signal.SIGKILL)
+            processes.wait(lambda: "stopping" in (h.state / "pg/postmaster.pid").read_text())
+            self.assertIn("no tasks", h.verb("list"))
+
     def test_purging_a_run_and_its_uploads(self):
         h = self.enter()
         h.environment |= {"REPLICATE_API_TOKEN": REPLICATE_KEY, "REPLICATE_BASE_URL": h.till.url}
