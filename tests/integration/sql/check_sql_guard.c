@@ -358,7 +358,8 @@ START_TEST(search_path_is_pinned)
 	    "server_timeline,server_place,is_task_of,is_held,host_of,"
 	    "formula,token_estimate,is_barred,task_head,"
 	    "found_at,text_at,parse_json,keyword_fault,schema_fault,"
-	    "matches_regex,row_digest,"
+	    "matches_regex,row_digest,batch_key,fold_case,respell,"
+	    "json_within,plain_meaning,"
 	    "run_job_key,run_print_of,run_n_of,"
 	    "run_key,run_of,amount,period_start,period_end,serves_from}')"),
 	    0);
