@@ -47,8 +47,12 @@ conf_put_sdks(const struct conf *conf, struct buf *out)
 
 	for (size_t p = 0; rc == 0 && p < conf->nproviders; p++) {
 		const struct desc	*d = conf->providers[p].desc;
+		const struct desc_item	*sdk = desc_find(d, SDK_PREFIX "keys");
+		const struct desc_item	*key = desc_find(d, "key");
 
-		if (desc_find(d, SDK_PREFIX "keys") == NULL)
+		/* A key that another file names has its own variables. */
+		if (sdk == NULL ||
+		    (key != NULL && !text_is_same(key->file, sdk->file)))
 			continue;
 		rc = buf_printf(out, "%s{\"vendor\":\"%s\"", comma,
 		    provider_secret_name(conf->providers[p].provider));
