@@ -206,7 +206,8 @@ END $$;
 -- they changed, a purged call would be bought again, so only they are kept.
 CREATE OR REPLACE FUNCTION payonce.upload_remains(p_value jsonb, p_name text,
     p_object text) RETURNS jsonb
-LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
 	RETURN CASE WHEN jsonb_typeof(p_value) = 'array' THEN '[]'
