@@ -46,6 +46,29 @@ def measure(title, attempt):
     print(f"{title:24}{statistics.median(early):8.1f}{statistics.median(late):8.1f}", flush=True)
 
 
+THREADS = """
+import concurrent.futures, os, time, urllib.request
+def call(n):
+    urllib.request.urlopen(urllib.request.Request(
+        os.environ["OPENAI_BASE_URL"] + "/chat/completions",
+        b'{"model": "gpt-4o-mini", "messages": ["tag2 takes=2 %d"]}' % n,
+        {"Authorization": "Bearer " + os.environ["OPENAI_API_KEY"]})).read()
+began = time.perf_counter()
+list(concurrent.futures.ThreadPoolExecutor(64).map(call, range(128)))
+print(time.perf_counter() - began)
+"""
+
+
+def side_by_side():
+    """The first round under payonce also starts its workers."""
+    for n in range(3):
+        direct, ours = (float(rig.finish(start())[0]) for start in (
+            lambda: site.start(sys.executable, "-c", THREADS),
+            lambda n=n: site.run(f"threads{n}", sys.executable, "-c", THREADS)))
+        print(f"128 calls of 2 s from 64 threads: {direct:.2f} s directly, {ours:.2f} s in a run, "
+              f"{ours / direct:.2f} times as long")
+
+
 def start_time():
     processes.wait(lambda: not (site.state / "secrets/openai").exists(), "the instance to stop")
     began = time.perf_counter()
@@ -59,6 +82,7 @@ try:
           f"{statistics.median(start_time() for _ in range(3)):.1f} s")
     processes.wait(lambda: not (site.state / "secrets/openai").exists(), "the instance to stop")
     site.gateway()
+    side_by_side()
     print(f"{'call':24}{100:8}{CALLS:8}")
     measure("bought", "long/first")
     bought = len(site.till.charges["tag1"])

@@ -1,6 +1,8 @@
 # tests/runs: programs that are killed and run again under a name
 TESTS += tests/runs/t_command.py
-FULL_TESTS += tests/runs/t_choices.py
+FULL_TESTS += tests/runs/t_choices.py tests/runs/t_published.py \
+	tests/runs/t_sdks.py
+EXTRA_DIST += tests/runs/t_sdks.py tests/runs/published tests/runs/t_published.py
 EXTRA_DIST += tests/runs/caller.py tests/runs/pairs.jsonl tests/runs/t_choices.py
 FULL_TESTS += tests/runs/t_reruns.py tests/runs/t_tutorial.py
 EXTRA_DIST += tests/runs/agent.mjs tests/runs/bench.py tests/runs/main.mjs \

@@ -48,7 +48,7 @@ class TillHandler(Handler):
     def do_POST(self):
         till, data = self.server, self.body()
         self.text, path = data.decode("latin-1"), self.path.partition("?")[0]
-        till.keys.add(self.headers["x-api-key"] or self.headers["x-goog-api-key"]
+        till.keys.add(self.headers["x-api-key"] or self.headers["x-goog-api-key"] or self.headers["api-key"]
                       or self.headers["Authorization"].split()[1])
         if path.startswith("/upload/"):
             return self.resumable(data)
