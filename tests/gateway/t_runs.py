@@ -8,6 +8,7 @@ import http.client
 import itertools
 import json
 import pathlib
+import re
 import sys
 import unittest
 
@@ -20,6 +21,7 @@ from harness.web import Response  # noqa: E402
 
 CHAT = "/openai/v1/chat/completions"
 PREDICT = "/replicate/v1/models/black-forest-labs/flux-schnell/predictions"
+RETRY = {"x-stainless-retry-count": "1"}
 tags = (f"tag{n}" for n in itertools.count(1))
 pool = concurrent.futures.ThreadPoolExecutor(16)
 
@@ -198,6 +200,61 @@ class Runs(unittest.TestCase):
         streams = [receive(self.start(attempt, more={"stream": True})).body for attempt in "ab"]
         self.assertEqual((streams[0], len(self.charges)), (streams[1], 1))
         self.assertIn(b"[DONE]", streams[1])
+
+    def sample(self, attempt, words, headers=()):
+        """Reads a stream up to its stop reason, and closes it."""
+        body = {"model": "gpt-4o-mini", "stream": True, "messages": [f"{self.tag} {words}"]}
+        prefix = f"/run/{self.tag}/{attempt}" if attempt else ""
+        with contextlib.closing(send(prefix + CHAT, body, headers)) as connection:
+            reply, text = connection.getresponse(), b""
+            while reply.status == 200 and b'"stop"' not in text:
+                text += reply.read1()
+            reply.close()
+        return re.findall(rb"gen\d+x", text)[:1]
+
+    def test_samples_stay_apart_if_the_caller_stops_at_the_stop_reason(self):
+        # With the longer gap the stop reason is sent before the stream ends.
+        for attempt, (gap, count) in itertools.product((None, "a"), ((0.01, 20), (0.4, 3))):
+            samples = [self.sample(attempt, f"gap={gap}")[0] for _ in range(count)]
+            self.assertEqual(len(set(samples)), count)
+            self.assertEqual(self.sample(attempt, f"gap={gap}", RETRY), samples[-1:])
+        self.assertEqual(len(self.charges), 46)
+
+    def test_the_retry_of_a_refused_sample_does_not_get_the_one_before(self):
+        for attempt in None, "a":
+            first = self.sample(attempt, "")
+            till.errors[self.tag].append((429, "rate_limit"))
+            self.assertEqual(self.sample(attempt, ""), [])
+            self.assertNotIn(self.sample(attempt, "", RETRY), (first, []))
+
+    def test_a_retry_may_have_its_members_in_another_order(self):
+        def body(order, schema_order=1):
+            schema = {"properties": dict([("a", {}), ("b", {})][::schema_order])}
+            members = {"model": "gpt-4o-mini", "messages": [f"{self.tag} held"], "tools": [schema],
+                       "client_metadata": dict([("turn", "1"), ("thread", "a")][::order])}
+            return dict(list(members.items())[::order])
+        till.gate.clear()
+        lost = send(CHAT, body(1))
+        processes.wait(lambda: self.charges, "the vendor")
+        lost.close()
+        till.gate.set()
+        other = [self.text(send(CHAT, request)) for request in (
+            body(1, -1), body(1) | {"client_metadata": {"turn": "2"}})]
+        self.assertEqual([self.text(send(CHAT, body(-1))), *other], self.charges)
+        key = {"idempotency-key": self.tag}
+        self.assertEqual([call(CHAT, request, key).status for request in (
+            body(1), body(-1), body(1, -1))], [200, 200, 422])
+        self.assertEqual(len(self.charges), 4)
+
+    def test_a_queue_job_is_refused_at_another_address(self):
+        first = self.ask("a")
+        site.db.execute("UPDATE payonce.run_address SET address = 'http://stub' WHERE job_id = %s "
+                        "RETURNING 1", self.report("a")["job_id"])
+        refusal = receive(self.start("b"))
+        self.assertEqual((refusal.status, len(self.charges)), (424, 1))
+        self.assertEqual(self.report("b")["refused"], 1)
+        self.report("b", re.search(r"\?new_address=\w+", refusal.body.decode())[0], method="PUT")
+        self.assertEqual([self.ask("b"), self.ask("c")], [first] * 2)
 
     def test_a_rerun_resumes_polling(self):
         ids = [json.loads(call(f"/run/{self.tag}/{attempt}{PREDICT}",

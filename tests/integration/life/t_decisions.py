@@ -156,6 +156,25 @@ def its_limits_hold():
     assert (place(over), requests[over.tags[0]]) == ("unknown", 1)
 
 
+def a_call_is_judged_by_its_bound_and_then_by_its_bill():
+    def lose(**limit):
+        o = order("sql", "chat", "errs=1")
+        o.tasks[o.tags[0]] = site.db.execute("SELECT payonce.enqueue('dear', %s)", json.dumps(
+            {"messages": [f"{o.tags[0]} errs=1"], **limit}))
+        return o
+    configure(DECISION + ' kind dear { provider = openai_chat  model = "gpt-5-pro"  breaker = 99 }')
+    dear = lose(max_tokens=30000)  # $3.60, although 1,000 tokens are expected
+    reach(dear, "OUTCOME_UNKNOWN")
+    heartbeat()
+    assert (task(dear)["attempt"], requests[dear.tags[0]]) == (1, 1)
+    for o in lose(max_tokens=1000), lose():
+        reach(o, "SUCCEEDED", 2)
+        counted = site.db.ask("SELECT resend_cost FROM payonce.past_attempt WHERE task_id = %s",
+                              task(o)["id"])[0]["resend_cost"]
+        assert counted == task(o)["cost_actual"] > 0, (counted, task(o))
+    site.db.execute("SELECT payonce.resolve(%s, 'failed', 'ann', 'too dear')", task(dear)["id"])
+
+
 def a_search_adopts_unique_matches():
     configure("""provider replicate_quiet { like = replicate  find { keep = 0 } }
         kind quiet { provider = replicate_quiet  model = "a/b"  breaker = 99  concurrency = 8 }""")
@@ -220,7 +239,8 @@ def progress_says_what_rows_wait_for():
 
 
 CASES = [queued_tasks_are_requeued_at_once, retries_are_bought_and_nothing_else,
-         a_hold_postpones_it, its_limits_hold, a_search_adopts_unique_matches,
+         a_hold_postpones_it, its_limits_hold, a_call_is_judged_by_its_bound_and_then_by_its_bill,
+         a_search_adopts_unique_matches,
          a_batch_finishes_its_parked_rows, progress_says_what_rows_wait_for]
 
 if not postgres.find_programs():
