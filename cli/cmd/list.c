@@ -92,7 +92,7 @@ runs_table(const struct cli *cli, const PGresult *res, int limit)
 	int		 rc;
 
 	table_column(t, "JOB", COLUMN_RIGHT);
-	table_column(t, "RUN", COLUMN_SHRINK);
+	table_column(t, "RUN", 0);
 	table_column(t, "STARTED", 0);
 	table_column(t, "LAST CALL", 0);
 	table_column(t, "CALLS", COLUMN_RIGHT);

@@ -2,7 +2,7 @@
 SELECT r.job_id, r.name, r.client, r.created_at AS started_at, t.last_call_at,
        t.calls, t.open, t.parked, m.spent, m.at_risk, m.unpriced,
        NULL AS text_only,
-       to_char(r.created_at, 'YYYY-MM-DD HH24:MI') AS started_text,
+       to_char(r.created_at, 'YYYY-MM-DD') AS started_text,
        to_char(t.last_call_at, 'YYYY-MM-DD HH24:MI') AS last_text,
        m.currencies, m.spent_list, m.at_risk_list
   FROM (SELECT r.*, (SELECT max(g.created_at) FROM payonce.generation_task g

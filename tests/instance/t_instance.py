@@ -65,7 +65,7 @@ class Instance(unittest.TestCase):
         run = json.loads(h.verb("list", "--runs", "--json"))
         self.assertEqual((run["name"], run["calls"], run["parked"], float(run["spent"]["USD"])),
                          ("night", 2, 1, 0.00075))
-        self.assertRegex(h.verb("list", "--runs"), r"night +(\d{4}-[-\d]+ [:\d]+ +){2}2 +1 +\$0.00075 +\$")
+        self.assertRegex(h.verb("list", "--runs"), r"night +(\d{4}-[-\d]+ +){2}[:\d]+ +2 +1 +\$0.00075 +\$")
         self.assertIn("it is parked", h.verb("purge", "--job", "night", status=1))
         self.assertIn("configuration cannot be used", h.verb("purge", "--task", 1, status=1))
 
