@@ -16,38 +16,9 @@
 #include "common/num.h"
 #include "provider/forward.h"
 #include "provider/provider.h"
+#include "sql/queries.h"
 
 enum { IDS_MAX = 4 << 20, FEW = 5 };
-
-/*
- * A group ends where an hour passed without any.  At most 2000 tasks: the rest
- * comes when these are decided.
- */
-static const char	parked_sql[] =
-    "SELECT s.*, count(*) OVER g AS tasks, row_number() OVER (PARTITION BY "
-    "kind, provider, reason, form, currency, part ORDER BY id) AS nth, "
-    "sum(cost) OVER g AS at_risk, count(*) FILTER (WHERE cost IS NULL) OVER g "
-    "AS unpriced, to_char(min(marked_at) OVER g AT TIME ZONE 'UTC', "
-    "'YYYY-MM-DD HH24:MI') AS first, to_char(nullif(date_trunc('minute', "
-    "max(marked_at) OVER g), date_trunc('minute', min(marked_at) OVER g)) AT "
-    "TIME ZONE 'UTC', 'HH24:MI') AS last FROM (SELECT p.*, count(*) FILTER "
-    "(WHERE is_later) OVER (PARTITION BY kind, provider, reason, form, "
-    "currency ORDER BY marked_at, id) AS part FROM (SELECT t.id, t.kind, "
-    "t.provider, t.model, t.reason, t.detail, t.submit_started_at AS "
-    "marked_at, t.lookup_until, "
-    "to_char(t.submit_started_at AT TIME ZONE 'UTC', 'HH24:MI:SS') AS sent, "
-    "t.remote_request_id, t.result IS NOT NULL AS has_result, left(coalesce("
-    "t.input->>'prompt', t.input->>'text', t.input::text), 120) AS input, "
-    "coalesce(t.cost_actual, t.cost_estimated) AS cost, t.currency, "
-    "f.form, t.submit_started_at - lag(t.submit_started_at) OVER (PARTITION "
-    "BY t.kind, t.provider, t.reason, f.form, t.currency ORDER BY "
-    "t.submit_started_at, t.id) > interval '1 hour' AS is_later "
-    "FROM payonce.generation_task t, LATERAL (SELECT (t.result IS NULL)::int "
-    "+ (t.remote_request_id IS NULL)::int "
-    "+ 3 * (t.lookup_until IS NULL)::int AS form) f "
-    "WHERE t.status = 'OUTCOME_UNKNOWN' ORDER BY t.id LIMIT 2000) p) s "
-    "WINDOW g AS (PARTITION BY kind, provider, reason, form, currency, part) "
-    "ORDER BY sum(cost) OVER g DESC NULLS LAST, min(id) OVER g, id";
 
 static const char	held_sql[] =
     "SELECT kind, reason, detail, to_char(since AT TIME ZONE 'UTC', "
@@ -323,7 +294,7 @@ decide_page(struct page *p)
 
 	html_begin(p, "/", "Decide");
 	held_kinds(p);
-	if ((res = html_query(p, parked_sql, 0, NULL)) != NULL &&
+	if ((res = html_query(p, sql_parked_groups, 0, NULL)) != NULL &&
 	    PQntuples(res) == 0)
 		nothing(p);
 	for (i = 0; i < PQntuples(res); i += count) {

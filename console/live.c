@@ -69,7 +69,7 @@ kinds(struct page *p)
 {
 	static const char *const	 counts[] = { "waiting", "pending",
 		    "running", "submitted", "parked" };
-	PGresult			*res = html_query(p, status_kinds_sql,
+	PGresult			*res = html_query(p, sql_status_kinds,
 					    0, NULL);
 
 	html_put(p, "<div class=\"stack\"><table><thead><tr><th>Kind</th><th "

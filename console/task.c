@@ -12,20 +12,7 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/text.h"
-
-static const char	task_sql[] =
-    "SELECT t.id, t.kind, t.provider, t.model, t.status::text AS status, "
-    "t.reason, t.detail, t.attempt, t.job_id, t.customer, t.dedupe_key, "
-    "t.trace_id, "
-    "t.remote_request_id, t.cost_actual, t.cost_estimated, t.currency, "
-    "t.retried_as, (SELECT name FROM payonce.job_task WHERE task_id = t.id), "
-    "left(" PROMPT_OF("t.input") ", 2000) AS prompt, "
-    "(SELECT concat_ws(E'\\n\\n', a.detail, left(a.text, 100000), "
-    "jsonb_pretty(a.arguments)) FROM payonce.answer(t.id) a) AS answer, "
-    "payonce.left_s(t), jsonb_pretty(t.input) AS input, jsonb_pretty(t.result "
-    "- 'artifacts') AS result, to_char(t.created_at AT TIME ZONE 'UTC', "
-    "'YYYY-MM-DD HH24:MI:SS') AS created FROM payonce.generation_task t WHERE "
-    "t.id = $1::bigint";
+#include "sql/queries.h"
 
 static const char	events_sql[] =
     "SELECT e.from_status::text AS from_status, e.to_status::text AS "
@@ -289,7 +276,7 @@ task_page(struct page *p)
 	char		 title[128];
 
 	if (num_parse_i64(id, 1, INT64_MAX, &n) != 0 ||
-	    (res = html_query(p, task_sql, 1, params)) == NULL ||
+	    (res = html_query(p, sql_task_page, 1, params)) == NULL ||
 	    PQntuples(res) == 0) {
 		PQclear(res);
 		html_begin(p, "", "There is no such task");

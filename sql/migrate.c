@@ -13,52 +13,7 @@
 #include "common/num.h"
 #include "sql/migrate.h"
 #include "sql/migrations.h"
-
-/* Any number will do that nobody else takes: "payonce" in ASCII. */
-#define LOCK_SQL	"SELECT pg_advisory_xact_lock(31632294829843301)"
-
-/*
- * Who owns the schema, or will: a superuser makes it for the owner of the
- * database, who else would own only a part of what is in it.
- */
-#define OWNER_SQL							\
-	"(SELECT pg_get_userbyid(coalesce(n.nspowner, CASE WHEN "	\
-	"r.rolsuper THEN d.datdba END, r.oid)) FROM pg_roles r JOIN "	\
-	"pg_database d ON d.datname = current_database() LEFT JOIN "	\
-	"pg_namespace n ON n.nspname = 'payonce' WHERE r.rolname = "	\
-	"current_user)"
-
-/* Only the holder of the lock makes the schema: IF NOT EXISTS races. */
-#define BEGIN_SQL							\
-	"BEGIN ISOLATION LEVEL READ COMMITTED;"				\
-	"SET LOCAL client_min_messages = warning;"			\
-	"SET LOCAL statement_timeout = 0; SET LOCAL jit = off;"		\
-	"SET LOCAL search_path = pg_catalog, pg_temp; " LOCK_SQL ";"	\
-	"SELECT set_config('role', " OWNER_SQL ", true);"		\
-	"CREATE SCHEMA IF NOT EXISTS payonce;"				\
-	"CREATE TABLE IF NOT EXISTS payonce.migration ("		\
-	"version int PRIMARY KEY, name text NOT NULL,"			\
-	"checksum text NOT NULL,"					\
-	"applied_at timestamptz NOT NULL DEFAULT now())"
-
-/*
- * The console reads as payonce_reader, and the gateway does all it does as
- * payonce_gateway; who is an operator may become both.  The owner may become an
- * operator, so one login is enough for everything.
- * Who made a role is its member since PostgreSQL 16, but may not become it.
- */
-const char migrate_roles_sql[] =
-    "SELECT string_agg(sql, '; ') AS missing FROM ("
-    "SELECT format('CREATE ROLE %I', r) AS sql FROM unnest(ARRAY["
-    "'payonce_app', 'payonce_supervisor', 'payonce_operator', "
-    "'payonce_reader', 'payonce_gateway']) r WHERE to_regrole(r) IS NULL "
-    "UNION ALL SELECT format('GRANT %I TO %I', r, m) FROM (VALUES "
-    "('payonce_reader', 'payonce_operator'), "
-    "('payonce_gateway', 'payonce_operator'), "
-    "('payonce_operator', " OWNER_SQL ")) g (r, m) WHERE pg_has_role("
-    "to_regrole(quote_ident(m)), to_regrole(r), CASE WHEN current_setting("
-    "'server_version_num')::int < 160000 THEN 'MEMBER' ELSE 'SET' END) "
-    "IS NOT TRUE) s";
+#include "sql/queries.h"
 
 /* A digest of the installed definitions, to notice a change made by hand. */
 #define INSTALLED_SQL							\
@@ -98,8 +53,8 @@ migrate_run(PGconn *conn, int *ret_applied, char **ret_error)
 	(void)PQsetErrorContextVisibility(conn, PQSHOW_CONTEXT_NEVER);
 	rc = make_roles(conn, ret_error);
 	if (rc == 0)
-		rc = exec_ok(conn, BEGIN_SQL, "preparing the schema payonce",
-		    ret_error);
+		rc = exec_ok(conn, sql_begin_migration,
+		    "preparing the schema payonce", ret_error);
 	if (rc == 0)
 		rc = upgrade(conn, &have, ret_error);
 	if (rc == 0)
@@ -115,8 +70,8 @@ static int
 make_roles(PGconn *conn, char **ret_error)
 {
 	/* who may not make the schema hears of that, and not of roles */
-	int	rc = exec_ok(conn, BEGIN_SQL, "preparing the schema payonce",
-		    ret_error);
+	int	rc = exec_ok(conn, sql_begin_migration,
+		    "preparing the schema payonce", ret_error);
 
 	PQclear(PQexec(conn, "ROLLBACK"));
 	/* another database of this server may make the same ones just now */
@@ -130,7 +85,7 @@ make_roles(PGconn *conn, char **ret_error)
 static int
 try_roles(PGconn *conn, char **ret_error)
 {
-	PGresult	*res = PQexec(conn, migrate_roles_sql), *made = NULL;
+	PGresult	*res = PQexec(conn, sql_missing_roles), *made = NULL;
 	const char	*missing, *state;
 	int		 rc = 0;
 

@@ -9,13 +9,6 @@
 /* migrate.c */
 
 /*
- * migrate_roles_sql asks for the statements that make the roles that payonce
- * needs, and has not: one row with a text "missing", or NULL.  Roles belong to
- * the whole server, so a dump has none.
- */
-extern const char	migrate_roles_sql[];
-
-/*
  * migrate_run() makes the roles, then applies every migration that
  * payonce.migration does not name, the functions and the grants, all in one
  * transaction under an advisory lock: safe to repeat and safe beside

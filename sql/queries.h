@@ -55,23 +55,89 @@
 	"AND ($6::text IS NULL OR model = $6) "				\
 	"AND ($7::text IS NULL OR customer = $7) "
 
+/*
+ * Conditions on payonce.budget_status.  A budget is spent although a little is
+ * left, once a task did not fit.
+ */
+#define BUDGET_IS_SPENT	"(hard IS NOT NULL AND "			\
+			"(\"left\" <= 0 OR alert IS NOT DISTINCT FROM '100 %'))"
+#define BUDGET_IS_NEAR	"(spent + reserved >= least(0.8 * hard, soft))"
+
+/* A parameter with a time, or with an age such as 2h or 30min. */
+#define TIME_OF(param)							\
+	"CASE WHEN " param "::text ~ '^[0-9]+ ?[a-z]+$' THEN now() - "	\
+	param "::interval ELSE " param "::timestamptz END"
+
+/* Over payonce.spend_part: NULL, not 0, if all that was bought is unpriced. */
+#define SPEND_SUM(when)							\
+	"CASE WHEN sum(unpriced) FILTER (WHERE " when ") = 0 OR "	\
+	"sum(spent) FILTER (WHERE " when ") <> 0 THEN "			\
+	"sum(spent) FILTER (WHERE " when ") END"
+#define SPEND_AT_RISK							\
+	"CASE WHEN count(at_risk) = count(*) OR sum(at_risk) <> 0 "	\
+	"THEN sum(at_risk) END"
+#define SPEND_TODAY	"(now() AT TIME ZONE 'UTC')::date"
+#define SPEND_EXISTS	"(sum(attempts) <> 0 OR sum(spent) <> 0)"
+#define SPEND_SUM_TODAY	SPEND_SUM("day = " SPEND_TODAY)
+#define SPEND_SUM_MONTH	SPEND_SUM("day >= date_trunc('month', " SPEND_TODAY ")")
+
+/* An amount rounded for display. */
+#define CENTS(sum)	"round(" sum ", CASE WHEN abs(" sum ") < 0.005 " \
+			"THEN 6 ELSE 2 END)"
+
+/*
+ * Who owns the schema, or will: a superuser makes it for the owner of the
+ * database, who else would own only a part of what is in it.
+ */
+#define OWNER_SQL							\
+	"(SELECT pg_get_userbyid(coalesce(n.nspowner, CASE WHEN "	\
+	"r.rolsuper THEN d.datdba END, r.oid)) FROM pg_roles r JOIN "	\
+	"pg_database d ON d.datname = current_database() LEFT JOIN "	\
+	"pg_namespace n ON n.nspname = 'payonce' WHERE r.rolname = "	\
+	"current_user)"
+
 extern const char	sql_answer_fields[];
 extern const char	sql_answer_rows[];
 extern const char	sql_batch_parked[];
 extern const char	sql_batch_poll[];
 extern const char	sql_batch_problems[];
 extern const char	sql_batch_projection[];
+extern const char	sql_begin_migration[];
+extern const char	sql_budget_list[];
+extern const char	sql_demo_enqueue[];
+extern const char	sql_demo_report[];
 extern const char	sql_disk_retention[];
 extern const char	sql_disk_use[];
+extern const char	sql_doctor_holds[];
+extern const char	sql_doctor_leases[];
+extern const char	sql_doctor_requests[];
+extern const char	sql_doctor_snapshots[];
 extern const char	sql_fetch_files[];
 extern const char	sql_job_counts[];
 extern const char	sql_job_list[];
+extern const char	sql_job_money[];
+extern const char	sql_job_steps[];
 extern const char	sql_job_tiles[];
 extern const char	sql_job_waits[];
+extern const char	sql_metrics_kinds[];
+extern const char	sql_missing_roles[];
+extern const char	sql_parked_groups[];
+extern const char	sql_parked_list[];
 extern const char	sql_run_calls[];
 extern const char	sql_run_list[];
 extern const char	sql_search_tasks[];
+extern const char	sql_show_task[];
+extern const char	sql_spend_bars[];
+extern const char	sql_spend_days[];
 extern const char	sql_spend_resent[];
+extern const char	sql_spend_sums[];
+extern const char	sql_status_kinds[];
+extern const char	sql_task_list[];
+extern const char	sql_task_page[];
 extern const char	sql_token_totals[];
+extern const char	sql_trace_spans[];
+extern const char	sql_trial_budgets[];
+extern const char	sql_trial_task[];
+extern const char	sql_watch_tasks[];
 
 #endif

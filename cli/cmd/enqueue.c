@@ -8,6 +8,7 @@
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/opts/when.h"
+#include "sql/queries.h"
 
 enum { PRIORITY_MAX = 32767, RESULT_SHOWN = 4000 };
 
@@ -25,34 +26,6 @@ struct enqueue {
 	bool		 is_wait;
 	bool		 is_trial;	/* --dry-run: made and undone */
 };
-
-/* What is known of a task before it runs; its provider is not on it yet. */
-static const char	trial_sql[] =
-    "SELECT CASE WHEN t.created_at < now() THEN t.id END AS dedupe_task, "
-    "t.kind, k.provider, coalesce(t.model, k.model) AS model, "
-    "e.cost, e.currency, e.based_on, (SELECT count(*) FROM payonce.host "
-    "WHERE " HOST_IS_ALIVE " AND kinds ? t.kind) AS hosts, "
-    "h.reason AS hold_reason, NULL AS text_only, "
-    "t.status::text AS status, k.kind IS NOT NULL AS is_known "
-    "FROM payonce.generation_task t "
-    "LEFT JOIN payonce.kind k ON k.kind = t.kind "
-    "LEFT JOIN payonce.kind_hold h ON h.kind = t.kind, "
-    "payonce.estimate(t.kind, t.input, t.model) e WHERE t.id = $1";
-
-static const char	trial_budgets_sql[] =
-    "SELECT b.name, CASE WHEN b.customer IS NOT NULL THEN t.customer END "
-    "AS customer, b.currency, b.hard, b.soft, u.spent, u.reserved, "
-    "b.hard - u.spent - u.reserved AS \"left\", "
-    "payonce.period_end(b.per) AS turns_at, "
-    "u.spent + u.reserved + e.cost > b.hard AS is_over "
-    "FROM payonce.generation_task t "
-    "LEFT JOIN payonce.kind k ON k.kind = t.kind "
-    "CROSS JOIN payonce.estimate(t.kind, t.input, t.model) e "
-    "CROSS JOIN payonce.budgets_of(jsonb_populate_record(t, "
-    "jsonb_build_object('provider', k.provider))) b "
-    "CROSS JOIN payonce.budget_used(b, t.customer) u "
-    "WHERE t.id = $1 AND k.provider IS NOT NULL "
-    "AND b.currency = coalesce(e.currency, 'USD') ORDER BY b.name";
 
 /* Ids as in "3,4"; the server makes an array of them. */
 static bool
@@ -201,9 +174,9 @@ static int
 trial_tell(struct cli *cli, const struct enqueue *e, const char *id)
 {
 	const char	*params[] = { id }, *hosts, *hold;
-	PGresult	*res = db_query(cli, trial_sql, 1, params);
+	PGresult	*res = db_query(cli, sql_trial_task, 1, params);
 	PGresult	*budgets = res == NULL ? NULL :
-	    db_query(cli, trial_budgets_sql, 1, params);
+	    db_query(cli, sql_trial_budgets, 1, params);
 	int		 i;
 
 	if (budgets == NULL) {

@@ -11,32 +11,13 @@
 #include "common/process/exitcodes.h"
 #include "common/text.h"
 #include "common/report/progress.h"
+#include "sql/queries.h"
 
 enum { STEPS_SHOWN = 50 };
 
 static const char	file_next[] = "the file has a job, such as {\"steps\": "
     "{\"still\": {\"kind\": \"image\", \"input\": {\"prompt\": \"a red "
     "fox\"}}}}; payonce(1), JOBS, has more";
-
-/* "files" are those of steps that feed no other one: what the job is for. */
-static const char	steps_sql[] =
-    "SELECT t.step, t.id, t.kind, t.provider, t.model, "
-    "t.status::text AS status, t.reason, t.detail, t.cost_actual, "
-    "t.cost_estimated, t.currency, t.created_at, t.finished_at, "
-    "c.name, c.task_id IS NULL "
-    "AS is_replaced, t.input, t.sent_input, t.result, NULL AS text_only, "
-    "j.dedupe_key, (SELECT string_agg(coalesce(p.step, '#' || p.id), ', ' "
-    "ORDER BY d.ord) FROM payonce.task_dep d JOIN payonce.generation_task p "
-    "ON p.id = d.parent WHERE d.child = t.id) AS after_text, "
-    "(SELECT string_agg(a->>'path', E'\\n') FROM jsonb_array_elements(CASE "
-    "jsonb_typeof(t.result->'artifacts') WHEN 'array' THEN "
-    "t.result->'artifacts' END) a WHERE NOT EXISTS (SELECT FROM "
-    "payonce.task_dep d WHERE d.parent = t.id)) AS files "
-    "FROM payonce.generation_task t LEFT JOIN payonce.job j ON j.id = t.job_id "
-    "LEFT JOIN payonce.job_task c ON c.task_id = t.id "
-    /* $2: only that many, failures first */
-    "WHERE t.job_id = $1::bigint ORDER BY CASE WHEN $2::int > 0 THEN "
-    STATUS_RANK("c.status") " END, t.id LIMIT $2";
 
 static const char	events_sql[] =
     "SELECT e.task_id, t.step, e.attempt, e.from_status::text AS from_status, "
@@ -146,7 +127,7 @@ job_show(struct cli *cli, const char *job)
 		return rc;
 	if (p.total > STEPS_SHOWN && !cli->is_json)
 		params[1] = "50";
-	res = db_query(cli, steps_sql, 2, params);
+	res = db_query(cli, sql_job_steps, 2, params);
 	if (res != NULL && PQntuples(res) == 0) {
 		cli_fail(cli, "`payonce list` shows what there is",
 		    "no task has the job %s", job);

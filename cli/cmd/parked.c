@@ -12,33 +12,9 @@
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/opts/when.h"
+#include "sql/queries.h"
 
 enum { DETAIL_SHOWN = 1000, IDS_MAX = 64 << 20, STAKE_MAX = 4096 };
-
-/*
- * alike: how many tasks a group has, or 1.  The words of `payonce resolve` must
- * name exactly its tasks, and the same advice must fit them all; so what
- * advice.c looks at is compared (form).
- */
-static const char	parked_sql[] =
-    "SELECT *, CASE WHEN n > 2 AND low = high THEN n ELSE 1 END AS alike "
-    "FROM (SELECT p.*, t.poll_url, t.idempotency_key, "
-    "t.result IS NOT NULL AS has_result, t.cost_actual, "
-    "to_char(p.marked_at, 'YYYY-MM-DD HH24:MI:SS TZ') AS marked_text, "
-    "extract(epoch FROM now() - p.parked_at)::bigint AS parked_s, "
-    "NULL AS text_only, t.lookup_until, "
-    "extract(epoch FROM t.send_until - now())::bigint AS send_s, "
-    "count(*) OVER w AS n, min(p.id) OVER w AS first_id, "
-    "min(f.form) OVER w AS low, max(f.form) OVER w AS high "
-    "FROM payonce.parked p JOIN payonce.generation_task t USING (id), "
-    "LATERAL (SELECT concat(t.result IS NULL, p.request_id IS NULL, "
-    "t.poll_url IS NULL, t.lookup_until IS NULL, p.silent_host) AS form) f "
-    "WHERE ($1::text IS NULL OR p.kind = $1) "
-    "AND ($2::text IS NULL OR p.provider = $2) "
-    "AND ($3::text IS NULL OR p.reason = $3) "
-    "AND ($4::text IS NULL OR p.parked_at >= " TIME_OF("$4") ") "
-    "WINDOW w AS (PARTITION BY p.kind, p.provider, p.reason)) s "
-    "ORDER BY CASE WHEN n > 2 AND low = high THEN first_id ELSE id END, id";
 
 static const char	stake_sql[] =
     "SELECT currency, sum(cost_actual) AS billed, sum(cost_estimated) FILTER "
@@ -59,7 +35,7 @@ parked_find(struct cli *cli, const struct parked_filter *f, PGresult **ret)
 
 	if (!when_for_sql(&params[3], WHEN_LOCAL, &since))
 		return cli_usage(cli, "--since %s: %s", f->since, since.error);
-	res = db_try(cli, parked_sql, 4, params);
+	res = db_try(cli, sql_parked_list, 4, params);
 	if (PQresultStatus(res) == PGRES_TUPLES_OK) {
 		*ret = res;
 		return 0;

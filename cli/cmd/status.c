@@ -78,7 +78,7 @@ static const struct {
 	const char	*name;
 	const char	*sql;
 } queries[QUERY_MAX] = {
-	[KINDS] = { "kinds", status_kinds_sql },
+	[KINDS] = { "kinds", sql_status_kinds },
 	[PAUSES] = { "pauses", pauses_sql },
 	[HOSTS] = { "hosts", hosts_sql },
 	[AWAITED] = { "awaited", awaited_sql },

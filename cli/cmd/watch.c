@@ -20,6 +20,7 @@
 #include "common/process/exitcodes.h"
 #include "common/text.h"
 #include "common/report/progress.h"
+#include "sql/queries.h"
 
 enum { ROWS_MAX = 1000, IDS_MAX = 64 * 1024 };
 
@@ -30,29 +31,6 @@ struct watch {
 	size_t		 lines;		/* drawn last time */
 	struct progress	 progress;	/* of the job */
 };
-
-static const char	watch_sql[] =
-    "SELECT id, kind, step, status::text AS status, reason, detail, "
-    "progress, round(progress * 100)::int AS percent, payonce.left_s(t), "
-    "model, remote_request_id, cost_actual, cost_estimated, currency, "
-    "extract(epoch FROM now() - updated_at)::bigint AS since_s, "
-    "extract(epoch FROM now() - created_at)::bigint AS age_s, "
-    /* why a pending one stands still, where payonce show has more to say */
-    "CASE WHEN status = 'PENDING' THEN coalesce((SELECT 'its kind is held (' "
-    "|| h.reason || ')' FROM payonce.kind_hold h WHERE h.kind = t.kind), "
-    "CASE WHEN NOT EXISTS (SELECT FROM payonce.host WHERE " HOST_IS_ALIVE
-    " AND kinds ? t.kind) THEN 'no living host serves its kind' END) END "
-    "AS waits, "
-    "(SELECT j.name FROM payonce.job_task j WHERE j.task_id = t.id) "
-    "FROM payonce.generation_task t WHERE CASE "
-    "WHEN $1::bigint[] IS NOT NULL THEN id = ANY($1) "
-    /* of a large job, failures and open tasks */
-    "WHEN $2::bigint IS NOT NULL THEN id = ANY (ARRAY(SELECT task_id FROM "
-    "payonce.job_task WHERE job_id = $2 ORDER BY " STATUS_RANK("status")
-    ", task_id LIMIT 1000)) "
-    "ELSE status IN ('WAITING', 'PENDING', 'RUNNING', 'SUBMITTED') "
-    "OR finished_at > now() - interval '15 seconds' END "
-    "ORDER BY CASE WHEN $3 THEN " STATUS_RANK("status") " END, id LIMIT 1000";
 
 /* What keeps the task, or the word for how it came to its status; or NULL. */
 static const char *
@@ -279,7 +257,7 @@ watch_run(struct cli *cli, struct watch *w)
 			return EXIT_CODE_FAILED;
 		params[2] = cli->is_tty && !cli->is_json && (w->job == NULL ||
 		    w->progress.total > terminal_rows()) ? "t" : "f";
-		if ((res = db_query(cli, watch_sql, 3, params)) == NULL)
+		if ((res = db_query(cli, sql_watch_tasks, 3, params)) == NULL)
 			return EXIT_CODE_FAILED;
 		if ((w->ids != NULL || w->job != NULL) &&
 		    PQntuples(res) == 0) {

@@ -11,6 +11,7 @@
 #include "common/process/exitcodes.h"
 #include "sql/migrate.h"
 #include "sql/migrations.h"
+#include "sql/queries.h"
 
 int
 doctor_connection(struct doctor *d)
@@ -184,7 +185,7 @@ doctor_role(struct doctor *d)
 void
 doctor_roles(struct doctor *d)
 {
-	PGresult	*res = doctor_ask(d, "roles", migrate_roles_sql, 0,
+	PGresult	*res = doctor_ask(d, "roles", sql_missing_roles, 0,
 			    NULL), *may = NULL;
 	const char	*missing = res != NULL ? db_text(res, 0, "missing") :
 			    NULL;
@@ -208,30 +209,6 @@ doctor_roles(struct doctor *d)
 	PQclear(may);
 }
 
-/*
- * What keeps vacuum from removing this database's dead rows: its own old
- * transactions, also prepared ones, and replication slots that nobody reads.
- */
-static const char	snapshots_sql[] =
-    "SELECT 'pid ' || pid || ', ' || coalesce(usename, '?') || ', ' || "
-    "coalesce(nullif(application_name, ''), 'no name') || ', ' || "
-    "coalesce(state, '?') AS who, 'SELECT pg_terminate_backend(' || pid || "
-    "')' AS remedy, extract(epoch FROM now() - xact_start)::bigint AS age_s "
-    "FROM pg_stat_activity WHERE datname = current_database() "
-    "AND backend_type = 'client backend' AND pid <> pg_backend_pid() "
-    "AND xact_start < now() - $1::bigint * interval '1 second' "
-    "AND (backend_xmin IS NOT NULL OR backend_xid IS NOT NULL "
-    "OR state LIKE 'idle in transaction%') "
-    "UNION ALL SELECT 'prepared transaction ' || quote_literal(gid) || ', ' "
-    "|| owner, 'ROLLBACK PREPARED ' || quote_literal(gid), "
-    "extract(epoch FROM now() - prepared)::bigint "
-    "FROM pg_prepared_xacts WHERE database = current_database() "
-    "AND prepared < now() - $1::bigint * interval '1 second' "
-    "UNION ALL SELECT 'replication slot ' || slot_name || ', nobody reads "
-    "it', 'SELECT pg_drop_replication_slot(' || quote_literal(slot_name) || "
-    "')', NULL FROM pg_replication_slots WHERE NOT active "
-    "AND xmin IS NOT NULL ORDER BY 3 DESC";
-
 void
 doctor_snapshots(struct doctor *d)
 {
@@ -251,7 +228,7 @@ doctor_snapshots(struct doctor *d)
 		    "pg_read_all_stats to it, or ask as the owner",
 		    "role %s sees its own sessions only", PQuser(d->cli->db));
 	PQclear(may);
-	if ((res = doctor_ask(d, "transactions", snapshots_sql, 1,
+	if ((res = doctor_ask(d, "transactions", sql_doctor_snapshots, 1,
 	    params)) == NULL)
 		return;
 	for (i = 0; i < PQntuples(res); i++) {

@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cli/doctor/doctor.h"
 #include "common/conf/conf.h"
+#include "sql/queries.h"
 
 /* One line for each row: check, state, text and what to do about it. */
 struct work_rule {
@@ -80,19 +81,7 @@ static const struct work_rule rules[] = {
 	    "t WHERE t.n > 0 AND NOT EXISTS (SELECT FROM payonce.host h WHERE "
 	    HOST_IS_ALIVE " AND h.kinds ? t.kind) ORDER BY t.kind",
 	    "each kind with pending tasks has a living host" },
-	{ "holds", HEALTH_WARN,
-	    "SELECT kind || ' is held since ' || to_char(since, 'YYYY-MM-DD "
-	    "HH24:MI TZ') || ' (' || reason || ')' || coalesce(': ' || detail,"
-	    " '') AS text, CASE reason WHEN 'account' THEN 'put the key or the "
-	    "account right; it then resumes by itself, or at once: ' WHEN "
-	    "'breaker' THEN CASE WHEN " HOLD_NEEDS_RELEASE("h") " THEN 'see "
-	    "that the provider is well again, then: ' ELSE 'it resumes by "
-	    "itself when the provider responds; sooner: ' END "
-	    /* a release alone would hold it again */
-	    "WHEN 'budget' THEN 'it goes on by itself; sooner: raise the limit "
-	    "in payonce.conf and reload payonced' ELSE '' END || CASE reason "
-	    "WHEN 'budget' THEN '' ELSE 'payonce release ' || kind END "
-	    "AS next FROM payonce.kind_hold h ORDER BY kind",
+	{ "holds", HEALTH_WARN, sql_doctor_holds,
 	    "no kind is held" },
 	{ "pauses", HEALTH_WARN,
 	    "SELECT kind || ' pauses on ' || owner || ' for ' || left_s || "
@@ -111,36 +100,10 @@ static const struct work_rule rules[] = {
 	 * were recorded in the same moment went unnoticed, so the tasks in
 	 * flight are compared, too.
 	 */
-	{ "requests", HEALTH_WARN,
-	    "SELECT 'tasks ' || array_to_string(ids[1:5], ', ') || CASE WHEN "
-	    "cardinality(ids) > 5 THEN ', ...' ELSE '' END || ' have one "
-	    "request id of ' || provider || ', ' || request AS text, 'see "
-	    "there whether that was one request or two (payonce counts each), "
-	    "and whose input the result fits: payonce show ' || ids[1] AS next "
-	    "FROM (SELECT t.provider, t.remote_request_id AS request, "
-	    "array_agg(t.id ORDER BY t.id) AS ids FROM (SELECT "
-	    "DISTINCT n.remote_request_id AS id FROM payonce.generation_task "
-	    "n WHERE n.id IN ((SELECT e.task_id FROM payonce.task_event e "
-	    "WHERE e.reason = 'request_id_shared' ORDER BY e.at DESC LIMIT "
-	    "1000) UNION ALL SELECT f.id FROM payonce.generation_task f WHERE "
-	    "f.status IN ('RUNNING', 'SUBMITTED'))) s JOIN "
-	    "payonce.generation_task t ON t.remote_request_id COLLATE \"C\" = "
-	    "s.id GROUP BY 1, 2 HAVING count(*) > 1 AND max(t.submitted_at) > "
-	    "now() - interval '31 days') x ORDER BY ids[1] DESC LIMIT 10",
+	{ "requests", HEALTH_WARN, sql_doctor_requests,
 	    "no two tasks have one request id" },
 	/* any claim takes over an expired lease within seconds */
-	{ "leases", HEALTH_WARN,
-	    "SELECT count(*) || ' of kind ' || kind || ': ' || CASE WHEN "
-	    "count(*) = 1 THEN 'its lease' ELSE 'their leases' END || ' ran "
-	    "out more than ' || $1 || ' s ago and nobody took over (task ' || "
-	    "min(id) || ')' AS text, 'see that a host serves the kind, and "
-	    "read its log: a worker that outlived its payonced may still hold "
-	    "a receipt' AS next FROM (SELECT task_id AS id, expires_at FROM "
-	    "payonce.lease UNION ALL SELECT id, updated_at FROM "
-	    "payonce.generation_task WHERE status IN ('RUNNING', 'SUBMITTED') "
-	    "AND lease_owner IS NULL) l JOIN payonce.generation_task t USING "
-	    "(id) WHERE l.expires_at < now() - $1::bigint * interval "
-	    "'1 second' GROUP BY kind ORDER BY kind",
+	{ "leases", HEALTH_WARN, sql_doctor_leases,
 	    "none is stuck" },
 	{ "deadlines", HEALTH_WARN,
 	    "SELECT 'task ' || id || ': its finished result was to be fetched "

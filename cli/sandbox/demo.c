@@ -23,6 +23,7 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "sql/queries.h"
 
 enum {
 	TICK_MS = 200,
@@ -69,34 +70,6 @@ static const char	standing_sql[] =
     "sum(cost_actual) AS money FROM payonce.generation_task t "
     "WHERE job_id = $1::bigint";
 
-/*
- * The provider answers a submit after a while, so that a kill can hit the
- * window in which nobody knows; and it takes one clip's request and hangs
- * up, as happens in life.
- */
-static const char	enqueue_sql[] =
-    "WITH n AS (SELECT greatest(1, $2::int * 10 / 24) AS image, "
-    "$2::int * 5 / 24 AS clip, $2::int * 4 / 24 AS speech), "
-    "image AS MATERIALIZED (SELECT i, payonce.enqueue('image', "
-    "jsonb_build_object('prompt', 'a red fox, picture ' || i, 'mock', "
-    "jsonb_build_object('latency_ms', 5000 + 700 * (i % 5), 'delay_ms', "
-    "250 + 100 * (i % 4))), job_id => $1::bigint) AS id "
-    "FROM n, generate_series(1, n.image) i), "
-    "clip AS MATERIALIZED (SELECT i, payonce.enqueue('clip', "
-    "jsonb_build_object('prompt', 'the fox runs, take ' || i, 'mock', "
-    "jsonb_build_object('latency_ms', 9000 + 2000 * (i % 3), 'delay_ms', "
-    "350) || CASE WHEN i = 3 THEN jsonb_build_object('submit', "
-    "'drop_after_read') ELSE '{}' END), job_id => $1::bigint) AS id "
-    "FROM n, generate_series(1, n.clip) i), "
-    "speech AS MATERIALIZED (SELECT i, payonce.enqueue('speech', "
-    "jsonb_build_object('text', 'The fox runs. Line ' || i || '.', 'mock', "
-    "jsonb_build_object('latency_ms', 6000, 'delay_ms', 250)), "
-    "job_id => $1::bigint) AS id FROM n, generate_series(1, n.speech) i) "
-    "SELECT array_agg(id ORDER BY i) FILTER (WHERE what = 1) AS images, "
-    "array_agg(id ORDER BY i) FILTER (WHERE what = 3) AS speeches "
-    "FROM (SELECT 1, i, id FROM image UNION ALL SELECT 2, i, id FROM clip "
-    "UNION ALL SELECT 3, i, id FROM speech) a(what, i, id)";
-
 /* A render joins two images and a line of speech, when all three are done. */
 static const char	render_sql[] =
     "SELECT payonce.enqueue('render', jsonb_build_object('title', "
@@ -107,36 +80,6 @@ static const char	render_sql[] =
     "FROM (SELECT $3::bigint[], coalesce($4::bigint[], '{}')) a(i, s), "
     "generate_series(1, $2::int - (SELECT count(*)::int "
     "FROM payonce.generation_task WHERE job_id = $1::bigint)) n";
-
-/*
- * The provider's ledger ($2) beside the tasks.  A task's own figures stand in
- * its row, those of all tasks in every row.
- */
-static const char	report_sql[] =
-    "WITH bill AS (SELECT (l::jsonb->>'task')::bigint AS task, count(*) "
-    "FILTER (WHERE l::jsonb->>'charged' <> '0') AS charges, "
-    "sum((l::jsonb->>'charged')::numeric) AS charged "
-    "FROM unnest(string_to_array($2, E'\\n')) l WHERE l <> '' GROUP BY 1) "
-    "SELECT t.id, t.kind, t.status, t.reason, t.cost_actual, t.provider, "
-    "t.own_id, t.idempotency_key, t.poll_url, t.lookup_until, "
-    "t.remote_request_id AS request_id, t.result IS NOT NULL AS has_result, "
-    "to_char(t.submit_started_at, 'YYYY-MM-DD HH24:MI:SS TZ') "
-    "AS marked_text, (SELECT string_agg('#' || p.id, ', ' ORDER BY p.id) "
-    "FROM payonce.task_dep d JOIN payonce.generation_task p "
-    "ON p.id = d.parent WHERE d.child = t.id "
-    "AND p.status = 'OUTCOME_UNKNOWN') AS waits_for, "
-    "(SELECT count(*) FROM payonce.task_event e WHERE e.task_id = t.id AND "
-    "(e.reason = 'recovered' OR (e.from_status = 'RUNNING' AND "
-    "e.to_status = 'PENDING'))) AS rescues, "
-    "b.task IS NULL AND t.provider IS NULL AS is_local, "
-    "coalesce(b.charges, 0) AS charges, nullif(b.charged, 0) AS charged, "
-    "count(*) FILTER (WHERE b.charges > 1) OVER () AS twice, "
-    "count(*) FILTER (WHERE b.charges > 0 AND t.status = 'FAILED') OVER () "
-    "AS lost, coalesce(sum(t.cost_actual) OVER (), 0) AS booked, "
-    "coalesce(sum(b.charged) OVER (), 0) AS billed, coalesce(sum(b.charged) "
-    "FILTER (WHERE t.status = 'OUTCOME_UNKNOWN') OVER (), 0) AS open "
-    "FROM payonce.generation_task t LEFT JOIN bill b ON b.task = t.id "
-    "WHERE t.job_id = $1::bigint ORDER BY t.id";
 
 static int	enqueue_all(struct demo *, int64_t tasks);
 static void	say_start(const struct demo *, int64_t tasks);
@@ -195,7 +138,7 @@ enqueue_all(struct demo *d, int64_t tasks)
 
 	(void)snprintf(count, sizeof(count), "%lld", (long long)tasks);
 	params[1] = count;
-	if ((paid = db_query(d->cli, enqueue_sql, 2, params)) == NULL)
+	if ((paid = db_query(d->cli, sql_demo_enqueue, 2, params)) == NULL)
 		return EXIT_CODE_FAILED;
 	params[2] = db_text(paid, 0, "images");
 	params[3] = db_text(paid, 0, "speeches");
@@ -440,7 +383,7 @@ report(struct demo *d)
 		goto out;
 	}
 	params[1] = ledger;
-	if ((res = db_query(d->cli, report_sql, 2, params)) != NULL &&
+	if ((res = db_query(d->cli, sql_demo_report, 2, params)) != NULL &&
 	    report_table(d->cli, res) == 0) {
 		report_parked(d->cli, res);
 		rc = report_verdict(d, res);

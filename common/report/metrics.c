@@ -25,23 +25,6 @@ struct source {
 	} metrics[METRICS_PER_QUERY];
 };
 
-/*
- * A configured kind is told with zeros, here and below: Prometheus counts from
- * the first value of a series, and would miss the first task that ends and its
- * money.
- */
-static const char	kinds_sql[] =
-    "SELECT kind, v.status, coalesce(v.n, 0) AS tasks, CASE v.status WHEN "
-    "'pending' THEN v.age END AS oldest_pending_seconds, CASE v.status WHEN "
-    "'parked' THEN v.age END AS oldest_parked_seconds FROM payonce.kind k "
-    "FULL JOIN payonce.kind_status s USING (kind) CROSS JOIN LATERAL (SELECT "
-    "c.status, c.n, greatest(0, coalesce(extract(epoch FROM clock_timestamp() "
-    "- c.since), 0)) AS age FROM (VALUES ('waiting', s.waiting, NULL), "
-    "('scheduled', s.scheduled, NULL), ('pending', s.pending, "
-    "s.pending_since), ('running', s.running, NULL), ('submitted', "
-    "s.submitted, NULL), ('parked', s.parked, s.parked_since)) AS c(status, "
-    "n, since)) v ORDER BY kind, v.status";
-
 /* One that ended as it should, or is silent for a day, is not waited for. */
 static const char	hosts_sql[] =
     "SELECT owner AS host, extract(epoch FROM seen_at) AS "
@@ -91,7 +74,7 @@ static const char	durations_sql[] =
     "d.model <> coalesce(k.model, ''), kind, d.model LIMIT 100";
 
 static const struct source	sources[] = {
-	{ kinds_sql, {
+	{ sql_metrics_kinds, {
 	    { "tasks", "gauge", "kind status", "Open tasks; a number above "
 		"10000 means more." },
 	    { "oldest_pending_seconds", "gauge", "kind", "How long the oldest "

@@ -22,26 +22,10 @@ static const char	blocked_sql[] =
     "payonce.generation_task t ON t.id = d.child WHERE t.status = 'WAITING' "
     "AND t.job_id = $1) SELECT FROM b WHERE status = 'WAITING'";
 
-/* What is spent counts estimates for what is not billed yet. */
-static const char	money_sql[] =
-    "SELECT m.currency, sum(m.unpriced) AS unpriced, "
-    "nullif(sum(m.spent), 0) AS spent, "
-    "nullif(sum(m.at_risk), 0) AS at_risk, nullif(sum(m.coming), 0) AS coming "
-    "FROM (SELECT coalesce(a.currency, 'USD') AS currency, a.spent, a.at_risk, "
-    "0 AS coming, (a.spent + a.at_risk IS NULL)::int AS unpriced "
-    "FROM payonce.attempt_cost a WHERE a.job_id = $1::bigint "
-    "UNION ALL SELECT coalesce(e.currency, 'USD'), 0, 0, e.cost * t.n, 0 "
-    /* one task stands for all of its model: a batch may have 100,000 */
-    "FROM (SELECT kind, model, count(*) AS n, min(id) AS id FROM "
-    "payonce.generation_task WHERE job_id = $1::bigint AND status IN "
-    "('WAITING', 'PENDING') GROUP BY 1, 2) t, payonce.estimate(t.kind, (SELECT "
-    "input FROM payonce.generation_task WHERE id = t.id), t.model) e) m "
-    "GROUP BY m.currency ORDER BY m.currency";
-
 char *
 job_money(struct cli *cli, const char *job)
 {
-	PGresult	*res = db_query(cli, money_sql, 1, &job);
+	PGresult	*res = db_query(cli, sql_job_money, 1, &job);
 	const char	*currency;
 	struct buf	 b;
 	int		 i;

@@ -20,19 +20,6 @@
 #define COUNT_MAX	10000
 #define COUNT_MORE	"more than 10000"
 
-/*
- * Conditions on payonce.budget_status.  A budget is spent although a little is
- * left, once a task did not fit.
- */
-#define BUDGET_IS_SPENT	"(hard IS NOT NULL AND "			\
-			"(\"left\" <= 0 OR alert IS NOT DISTINCT FROM '100 %'))"
-#define BUDGET_IS_NEAR	"(spent + reserved >= least(0.8 * hard, soft))"
-
-/* A parameter with a time, or with an age such as 2h or 30min. */
-#define TIME_OF(param)							\
-	"CASE WHEN " param "::text ~ '^[0-9]+ ?[a-z]+$' THEN now() - "	\
-	param "::interval ELSE " param "::timestamptz END"
-
 struct buf;
 
 /* table.c */
@@ -177,8 +164,5 @@ PGresult	*tasks_find(struct cli *, const struct task_filter *,
 char	*tasks_what(const PGresult *, int row);
 /* And its cost, "$0.03", or "~$0.03" where that is an estimate. */
 void	 tasks_cost(const PGresult *, int row, char *ret, size_t cap);
-
-/* Every kind that has open tasks, a hold, or a living host */
-extern const char	status_kinds_sql[];
 
 #endif

@@ -150,29 +150,21 @@ spend_query(const struct spend *s, enum spend_form form,
 		(void)snprintf(by + strlen(by), sizeof(by) - strlen(by), "%s%s",
 		    i > 0 ? ", " : "", s->by[i]->column);
 	(void)snprintf(sql, SPEND_SQL_MAX, "SELECT %s, currency, %s, spent, "
-	    "estimated, at_risk, %s$1 AS since, $2 AS until, %s"
-	    "NULL AS text_only, (1000 * greatest(spent, 0) / most)::bigint AS "
-	    "full, (1000 * at_risk / most)::bigint AS light FROM (SELECT *, "
-	    "nullif(max(coalesce(spent, 0) + coalesce(at_risk, 0)) "
+	    "estimated, at_risk, %s$1 AS since, $2 AS until, %s%s FROM (SELECT "
+	    "*, nullif(max(coalesce(spent, 0) + coalesce(at_risk, 0)) "
 	    "OVER (PARTITION BY currency, is_total), 0) AS most FROM ("
-	    "SELECT %s, money AS currency, grouping(%s) > 0 AS is_total, "
-	    "CASE WHEN min(provider) = max(provider) THEN min(provider) END "
-	    "AS only_provider, sum(attempts)::bigint AS attempts, "
-	    "sum(unpriced)::bigint AS unpriced, "
-	    SPEND_SUM("day = " SPEND_TODAY) " AS today, "
-	    SPEND_SUM("day >= date_trunc('month', " SPEND_TODAY ")")
-	    " AS month, " SPEND_SUM("true") " AS spent, sum(estimated) AS "
-	    "estimated, " SPEND_AT_RISK " AS at_risk FROM (SELECT *, "
-	    "to_char(day, 'YYYY-MM') AS period, coalesce(currency, 'USD') AS "
-	    "money FROM %s" SPEND_FILTERS ") p "
+	    "SELECT %s, money AS currency, grouping(%s) > 0 AS is_total, %s "
+	    "FROM (SELECT *, to_char(day, 'YYYY-MM') AS period, "
+	    "coalesce(currency, 'USD') AS money FROM %s" SPEND_FILTERS ") p "
 	    "GROUP BY GROUPING SETS ((%s, money)%s)"
 	    " HAVING " SPEND_EXISTS ") s) m ORDER BY currency, is_total, %s%s",
 	    by, is_report ? "is_total, attempts, unpriced, today, month" :
 	    "attempts, unpriced", is_report && strcmp(by, "kind") == 0 ?
 	    "CASE WHEN NOT is_total THEN only_provider END AS provider, " : "",
 	    has_group(s, "job") ? "(SELECT r.name FROM payonce.run r WHERE "
-	    "r.job_id = m.job_id) AS run, " : "",
-	    by, by, s->job != NULL || has_group(s, "job") ? ATTEMPTS : DAYS,
+	    "r.job_id = m.job_id) AS run, " : "", sql_spend_bars, by, by,
+	    sql_spend_sums,
+	    s->job != NULL || has_group(s, "job") ? ATTEMPTS : DAYS,
 	    by, is_report ? ", (money)" : "", s->nby > 1 ||
 	    has_group(s, "day") || has_group(s, "month") ? "" :
 	    "spent + coalesce(at_risk, 0) DESC NULLS LAST, ", by);

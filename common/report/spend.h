@@ -7,17 +7,6 @@
 #include "common/buf.h"
 #include "common/report/report.h"
 
-/* Over payonce.spend_part: NULL, not 0, if all that was bought is unpriced. */
-#define SPEND_SUM(when)							\
-	"CASE WHEN sum(unpriced) FILTER (WHERE " when ") = 0 OR "	\
-	"sum(spent) FILTER (WHERE " when ") <> 0 THEN "			\
-	"sum(spent) FILTER (WHERE " when ") END"
-#define SPEND_AT_RISK							\
-	"CASE WHEN count(at_risk) = count(*) OR sum(at_risk) <> 0 "	\
-	"THEN sum(at_risk) END"
-#define SPEND_TODAY	"(now() AT TIME ZONE 'UTC')::date"
-#define SPEND_EXISTS	"(sum(attempts) <> 0 OR sum(spent) <> 0)"
-
 enum { SPEND_GROUPS = 7, SPEND_PARAMS = 7, SPEND_SQL_MAX = 8192 };
 
 struct spend_group {

@@ -8,44 +8,6 @@
 #include "common/report/report.h"
 #include "common/opts/when.h"
 
-const char	status_kinds_sql[] =
-    "WITH served AS (SELECT k.kind, count(*) AS hosts "
-    "FROM payonce.host h, jsonb_object_keys(h.kinds) k(kind) "
-    "WHERE " HOST_IS_ALIVE " GROUP BY k.kind) "
-    "SELECT kind, coalesce(waiting, 0) AS waiting, "
-    "coalesce(pending + scheduled, 0) AS pending, "
-    "coalesce(running, 0) AS running, coalesce(submitted, 0) AS submitted, "
-    "coalesce(parked, 0) AS parked, coalesce(canceling, 0) AS canceling, "
-    "coalesce(hosts, 0) AS hosts, "
-    "held_reason AS hold_reason, held_detail AS hold_detail, held_since, "
-    "held_by, held_until AS hold_until, "
-    "extract(epoch FROM now() - held_since)::bigint AS held_s, "
-    "CASE WHEN isfinite(held_until) THEN "
-    "extract(epoch FROM held_until - now())::bigint END AS hold_left_s, "
-    "(SELECT " HOLD_NEEDS_RELEASE("o") " FROM payonce.kind_hold o "
-    "WHERE o.kind = kind_status.kind) AS hold_needs_release "
-    "FROM payonce.kind_status FULL JOIN served USING (kind) ORDER BY kind";
-
-static const char	list_sql[] =
-    "SELECT id, job_id, kind, status::text AS status, reason, detail, "
-    "provider, model, customer, attempt, requeues, progress, files_host, "
-    "round(progress * 100)::int AS percent, remote_request_id, "
-    "cost_actual, cost_estimated, currency, run_at, created_at, updated_at, "
-    "cancel_requested_at, step, dedupe_key, retried_as, coalesce((SELECT "
-    "concat_ws('/', b.name, step) FROM payonce.batch_task b WHERE b.task_id = "
-    "id), step) AS name, result #>> '{artifacts,0,path}' AS file, "
-    "finished_at, extract(epoch FROM now() - created_at)::bigint AS age_s, "
-    "extract(epoch FROM run_at - now())::bigint AS due_s, NULL AS text_only, "
-    "to_char(run_at, 'YYYY-MM-DD HH24:MI') AS due_text, "
-    /* of what the table holds elsewhere it would have to read all */
-    "CASE WHEN pg_column_size(input) < 2000 THEN left(coalesce("
-    "input->>'prompt', input->>'text', input->>'input'), 100) END AS prompt, "
-    "to_char(created_at, 'YYYY-MM-DD HH24:MI:SS') AS created_text "
-    "FROM payonce.find_tasks(btrim($1::text), $2::text, "
-    "$3::payonce.task_status, "
-    "$4::text, $5::bigint, " TIME_OF("$6") ", " TIME_OF("$7") ", $8::bigint, "
-    "$9::bigint + 1, $10::boolean) ORDER BY id DESC";
-
 char *
 tasks_fault(const struct task_filter *f)
 {
@@ -97,7 +59,7 @@ tasks_find(struct cli *cli, const struct task_filter *f, char **ret_fault)
 			    times[i].error);
 			return NULL;
 		}
-	res = db_try(cli, list_sql, 10, params);
+	res = db_try(cli, sql_task_list, 10, params);
 	if (PQresultStatus(res) == PGRES_TUPLES_OK)
 		return res;
 	if ((*ret_fault = tasks_refusal(res)) == NULL)

@@ -1,0 +1,22 @@
+-- The steps of the job $1; with $2, only that many, failures first.  "files"
+-- are those of steps that feed no other step.
+SELECT t.step, t.id, t.kind, t.provider, t.model, t.status::text AS status,
+    t.reason, t.detail, t.cost_actual, t.cost_estimated, t.currency,
+    t.created_at, t.finished_at, c.name, c.task_id IS NULL AS is_replaced,
+    t.input, t.sent_input, t.result, NULL AS text_only, j.dedupe_key,
+    (SELECT string_agg(coalesce(p.step, '#' || p.id), ', ' ORDER BY d.ord)
+     FROM payonce.task_dep d
+     JOIN payonce.generation_task p ON p.id = d.parent
+     WHERE d.child = t.id) AS after_text,
+    (SELECT string_agg(a->>'path', E'\n')
+     FROM jsonb_array_elements(
+         CASE jsonb_typeof(t.result->'artifacts')
+         WHEN 'array' THEN t.result->'artifacts' END) a
+     WHERE NOT EXISTS
+         (SELECT FROM payonce.task_dep d WHERE d.parent = t.id)) AS files
+FROM payonce.generation_task t
+LEFT JOIN payonce.job j ON j.id = t.job_id
+LEFT JOIN payonce.job_task c ON c.task_id = t.id
+WHERE t.job_id = $1::bigint
+ORDER BY CASE WHEN $2::int > 0 THEN @STATUS_RANK(c.status)@ END, t.id
+LIMIT $2

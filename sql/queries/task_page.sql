@@ -1,0 +1,16 @@
+-- The task $1, for its page in the console.
+SELECT t.id, t.kind, t.provider, t.model, t.status::text AS status, t.reason,
+    t.detail, t.attempt, t.job_id, t.customer, t.dedupe_key, t.trace_id,
+    t.remote_request_id, t.cost_actual, t.cost_estimated, t.currency,
+    t.retried_as, (SELECT name FROM payonce.job_task WHERE task_id = t.id),
+    left(@PROMPT_OF(t.input)@, 2000) AS prompt,
+    (SELECT concat_ws(
+         E'\n\n', a.detail, left(a.text, 100000),
+         jsonb_pretty(a.arguments))
+     FROM payonce.answer(t.id) a) AS answer, payonce.left_s(t),
+    jsonb_pretty(t.input) AS input,
+    jsonb_pretty(t.result - 'artifacts') AS result,
+    to_char(t.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS')
+    AS created
+FROM payonce.generation_task t
+WHERE t.id = $1::bigint
