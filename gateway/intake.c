@@ -8,7 +8,6 @@
  */
 #include <sys/socket.h>
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -21,6 +20,7 @@
 
 #include "common/log.h"
 #include "common/mem.h"
+#include "gateway/framing.h"
 #include "gateway/gateway.h"
 
 #define LENGTH		"Content-Length"
@@ -29,13 +29,9 @@
 enum {
 	MEMORY_MAX = 16 << 10,	/* a longer body goes to a file */
 	AHEAD_MAX = 128 << 10,	/* of pipelined requests */
-	LINE_MAX_LEN = 1024,
-	TRAILERS_MAX = 64,
 	SILENCE_S = 30,
 	LINGER_MS = 30000
 };
-
-enum part { DATA, CHUNK_SIZE, CHUNK_END, TRAILER, END };
 
 struct intake {
 	struct gateway		*gateway;
@@ -43,12 +39,7 @@ struct intake {
 	struct intake_rules	 rules;
 	struct event		*ev_read;
 	struct spool		*spool;
-	bool			 is_chunked;
-	enum part		 part;
-	uint64_t		 left, total;	/* of this chunk; so far */
-	int			 trailers;
-	size_t			 line_len;
-	char			 line[LINE_MAX_LEN];
+	struct framing		 body;
 };
 
 struct linger_state {
@@ -186,13 +177,15 @@ refuse(struct evhttp_request *request, int status)
 /* ---- the body: functions return 0 or the status of a refusal ------------- */
 
 static int
-keep(struct intake *in, const char *data, size_t len)
+keep(void *arg, const char *data, size_t len)
 {
+	struct intake	*in = arg;
 	struct evbuffer	*body = evhttp_request_get_input_buffer(in->request);
 	const size_t	 held = evbuffer_get_length(body);
 
 	if (in->spool == NULL && (in->rules.is_in_memory ||
-	    (in->total <= MEMORY_MAX && header_encoding(in->request) == NULL)))
+	    (in->body.total <= MEMORY_MAX &&
+	    header_encoding(in->request) == NULL)))
 		return evbuffer_add(body, data, len) == 0 ? 0 : 503;
 	if ((in->spool == NULL &&
 	    (in->spool = spool_new(in->gateway->bodies)) == NULL) ||
@@ -205,88 +198,6 @@ keep(struct intake *in, const char *data, size_t len)
 	return 0;
 }
 
-static int
-expect(struct intake *in, uint64_t len)
-{
-	if (len > in->rules.max - in->total)
-		return 413;
-	in->total += in->left = len;
-	in->part = len > 0 ? DATA : in->is_chunked ? TRAILER : END;
-	return 0;
-}
-
-/* Reads digits of that base, and returns their count.  It does not overflow. */
-static size_t
-read_number(const char *text, int base, uint64_t *ret)
-{
-	static const char	 digits[] = "0123456789abcdef";
-	const char		*digit;
-	size_t			 n;
-
-	*ret = 0;
-	for (n = 0; (digit = memchr(digits, tolower((unsigned char)text[n]),
-	    (size_t)base)) != NULL; n++)
-		if (*ret <= UINT32_MAX)
-			*ret = *ret * (size_t)base + (size_t)(digit - digits);
-	return n;
-}
-
-/* A line of the chunked coding, without its CRLF. */
-static int
-take_line(struct intake *in, size_t len)
-{
-	uint64_t	 size;
-	const size_t	 digits = read_number(in->line, 16, &size);
-
-	if (strcspn(in->line, "\r") != len)
-		return 400;
-	if (in->part == CHUNK_SIZE)
-		return digits == 0 || strchr("; \t", in->line[digits]) == NULL ?
-		    400 : expect(in, size);
-	if (len == 0)
-		in->part = in->part == CHUNK_END ? CHUNK_SIZE : END;
-	return len > 0 && (in->part == CHUNK_END ||
-	    ++in->trailers > TRAILERS_MAX) ? 400 : 0;
-}
-
-static int
-take_byte(struct intake *in, char byte)
-{
-	const size_t	 len = in->line_len;
-
-	if (byte != '\n') {
-		in->line[in->line_len++] = byte;
-		return in->line_len < sizeof(in->line) ? 0 : 400;
-	}
-	if (len == 0 || in->line[len - 1] != '\r')
-		return 400;
-	in->line[len - 1] = '\0';
-	in->line_len = 0;
-	return take_line(in, len - 1);
-}
-
-/* Advances *at over what belongs to the body. */
-static int
-take(struct intake *in, const char **at, const char *end)
-{
-	size_t	 n;
-	int	 status = 0;
-
-	while (status == 0 && *at < end && in->part != END) {
-		if (in->part != DATA) {
-			status = take_byte(in, *(*at)++);
-			continue;
-		}
-		n = (size_t)(end - *at) < in->left ? (size_t)(end - *at) :
-		    (size_t)in->left;
-		status = keep(in, *at, n);
-		*at += n;
-		if ((in->left -= n) == 0)
-			in->part = in->is_chunked ? CHUNK_END : END;
-	}
-	return status;
-}
-
 /* Returns whether more bytes are needed; otherwise the intake is freed. */
 static bool
 conclude(struct intake *in, int status)
@@ -296,7 +207,7 @@ conclude(struct intake *in, int status)
 	struct spool		*spool = in->spool;
 	intake_handler		*handler = in->rules.handler;
 
-	if (status == 0 && in->part != END)
+	if (status == 0 && in->body.part != AT_END)
 		return true;
 	if (status == 0)
 		in->spool = NULL;
@@ -314,8 +225,9 @@ on_readable(evutil_socket_t fd, short what, void *arg)
 	struct intake	*in = arg;
 	const char	*at = room;
 	ssize_t		 n = what == EV_TIMEOUT ? 0 : read(fd, room,
-			    in->is_chunked || in->left > sizeof(room) ?
-			    sizeof(room) : (size_t)in->left);
+			    in->body.is_chunked ||
+			    in->body.left > sizeof(room) ? sizeof(room) :
+			    (size_t)in->body.left);
 	int		 status;
 
 	if (n == -1 && (errno == EAGAIN || errno == EINTR))
@@ -326,7 +238,7 @@ on_readable(evutil_socket_t fd, short what, void *arg)
 		return;
 	}
 	in->gateway->busy_at = mono_now();
-	status = take(in, &at, room + n);
+	status = framing_take(&in->body, &at, room + n);
 	if (status == 0 && at < room + n && evbuffer_prepend(
 	    bufferevent_get_input(events_of(in->request)), at,
 	    (size_t)(room + n - at)) != 0)
@@ -353,20 +265,21 @@ read_framing(struct intake *in)
 
 	for (; (text = evhttp_find_header(headers, length_alias)) != NULL;
 	    count++) {
-		if (text[0] == '\0' || text[read_number(text, 10, &len)] != 0)
+		if (text[0] == '\0' ||
+		    text[framing_number(text, 10, &len)] != 0)
 			status = 400;
 		(void)evhttp_remove_header(headers, length_alias);
 	}
 	for (; (text = evhttp_find_header(headers, coding_alias)) != NULL;
 	    count++) {
-		if (!(in->is_chunked = strcasecmp(text, "chunked") == 0))
+		in->body.is_chunked = strcasecmp(text, "chunked") == 0;
+		if (!in->body.is_chunked)
 			status = 400;
 		(void)evhttp_remove_header(headers, coding_alias);
 	}
-	in->part = CHUNK_SIZE;
 	if (status != 0 || count > 1)
 		return 400;
-	return in->is_chunked ? 0 : expect(in, len);
+	return in->body.is_chunked ? 0 : framing_expect(&in->body, len);
 }
 
 static int
@@ -409,7 +322,7 @@ intake_is_short(struct evhttp_request *request)
 	const char	*text = header_find(request, length_alias);
 	uint64_t	 len;
 
-	(void)read_number(text != NULL ? text : "", 10, &len);
+	(void)framing_number(text != NULL ? text : "", 10, &len);
 	return header_find(request, coding_alias) == NULL && len <= MEMORY_MAX;
 }
 
@@ -433,11 +346,14 @@ intake_begin(struct gateway *g, struct evhttp_request *request,
 	in->gateway = g;
 	in->request = request;
 	in->rules = *rules;
+	in->body.max = rules->max;
+	in->body.keep = keep;
+	in->body.arg = in;
 	if ((status = read_framing(in)) == 0)
-		status = take(in, &at, start + len);
+		status = framing_take(&in->body, &at, start + len);
 	(void)evbuffer_drain(input, (size_t)(at - start));
 	rename_headers(input);
-	if (status == 0 && in->part != END)
+	if (status == 0 && in->body.part != AT_END)
 		status = await_more(in);
 	(void)conclude(in, status);
 }

@@ -25,6 +25,8 @@ libgateway_a_SOURCES = \
 	gateway/header.c \
 	gateway/health.c \
 	gateway/identity.c \
+	gateway/framing.c \
+	gateway/framing.h \
 	gateway/intake.c \
 	gateway/keys.c \
 	gateway/lane.c \

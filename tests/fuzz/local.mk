@@ -13,6 +13,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz_abridge \
 	tests/fuzz/fuzz_answer \
 	tests/fuzz/fuzz_chan \
+	tests/fuzz/fuzz_chunks \
 	tests/fuzz/fuzz_conf \
 	tests/fuzz/fuzz_desc \
 	tests/fuzz/fuzz_form \
@@ -33,6 +34,9 @@ tests_fuzz_fuzz_answer_SOURCES = tests/fuzz/fuzz_answer.c $(fuzz_main)
 tests_fuzz_fuzz_answer_LDFLAGS = $(fuzz_ldflags)
 tests_fuzz_fuzz_chan_SOURCES = tests/fuzz/fuzz_chan.c $(fuzz_main)
 tests_fuzz_fuzz_chan_LDFLAGS = $(fuzz_ldflags)
+tests_fuzz_fuzz_chunks_SOURCES = tests/fuzz/fuzz_chunks.c $(fuzz_main)
+tests_fuzz_fuzz_chunks_LDFLAGS = $(fuzz_ldflags)
+tests_fuzz_fuzz_chunks_LDADD = libgateway.a $(LDADD)
 tests_fuzz_fuzz_conf_SOURCES = tests/fuzz/fuzz_conf.c $(fuzz_main)
 tests_fuzz_fuzz_conf_LDFLAGS = $(fuzz_ldflags)
 tests_fuzz_fuzz_desc_SOURCES = tests/fuzz/fuzz_desc.c $(fuzz_main)
