@@ -40,8 +40,8 @@ attach_init(const struct cli *cli, struct attachments *a, const char *source,
     const char *extra)
 {
 	const bool	 is_pipe = source == NULL ||
-			    (strncmp(source, "/dev/", 5) == 0 &&
-			    strncmp(source, "/dev/shm/", 9) != 0);
+			    strcmp(source, "/dev/stdin") == 0 ||
+			    strncmp(source, "/dev/fd/", 8) == 0;
 	char		 copy[PATH_MAX];
 
 	memset(a, 0, sizeof(*a));

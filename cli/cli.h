@@ -3,8 +3,8 @@
  *
  * The command needs a database and nothing else; three verbs need the
  * payonced of this host instead (cmd/control.c).  Every value reaches SQL as
- * a parameter.  A verb returns an exit code (common/exitcodes.h) and has
- * said on stderr what went wrong and what to do next.
+ * a parameter.  A verb returns an exit code (common/process/exitcodes.h) and
+ * has said on stderr what went wrong and what to do next.
  */
 #ifndef PAYONCE_CLI_H
 #define PAYONCE_CLI_H

@@ -72,5 +72,5 @@ payonced_SOURCES = supervisor/main.c
 payonced_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(PQ_CFLAGS)
 payonced_LDADD = $(LIBS_SUPERVISOR)
 
-EXTRA_DIST += doc/STATES.md supervisor/README.md
+EXTRA_DIST += doc/internals/STATES.md supervisor/README.md
 dist_man_MANS += doc/payonced.8

@@ -1,6 +1,6 @@
 /*
  * control.c - payonce state, reload and drain: what is said to the
- * payonced of this host through its control socket (common/control.h).
+ * payonced of this host through its control socket (common/process/control.h).
  *
  * Needs no database: it helps where that is away.
  */

@@ -14,8 +14,8 @@
  *   killparent    SIGKILL to the parent process (from a worker: payonced)
  *
  * The taken file stays as "x.y.taken.<pid>", so a test waits for it.
- * Every gap between two durable steps has a point; doc/FAULTPOINTS.md lists
- * them with the verdict that a death there must lead to.
+ * Every gap between two durable steps has a point; doc/internals/FAULTPOINTS.md
+ * lists them with the verdict that a death there must lead to.
  */
 #ifndef PAYONCE_INJECT_H
 #define PAYONCE_INJECT_H

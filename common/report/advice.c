@@ -166,10 +166,11 @@ is_listed(const struct advice *a, const struct provider *p)
 static const char *
 own_id_sent(const struct advice *a, const struct provider *p)
 {
-	bool	 is_sent = p != NULL &&
-	    provider_has_list(p) == is_listed(a, p) ? provider_sends_own(p) :
-	    db_text(a->res, a->row, "idempotency_key") != NULL;
+	bool	 is_sent = db_text(a->res, a->row, "idempotency_key") != NULL;
 
+	/* A gateway call may lack the id that the provider's list needs. */
+	if (p != NULL && (!provider_has_list(p) || is_listed(a, p)))
+		is_sent = provider_sends_own(p);
 	return is_sent ? db_text(a->res, a->row, "own_id") : NULL;
 }
 

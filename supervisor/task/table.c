@@ -19,7 +19,7 @@
  * function.  without_row() says what becomes of all other events.  Five
  * functions know more than the table and may go on to another state: go_on(),
  * complete(), give_back_done(), write_evidence() and end_unstorable().
- * doc/STATES.md shows the same rows, and a test compares the two.
+ * doc/internals/STATES.md shows the same rows, and a test compares the two.
  *
  * move() is the only writer of a state.  No function here waits: what is
  * written to the database is answered by D_WON, D_LOST or D_ERROR later, and

@@ -17,7 +17,7 @@
 #include "common/task/recovery.h"
 #include "proto/proto.h"
 
-/* The states; doc/STATES.md tells what each one waits for. */
+/* The states; doc/internals/STATES.md tells what each one waits for. */
 #define TASK_STATES(X)							\
 	X(NEW)		/* claimed; the row is being read */		\
 	X(SUBMIT_WAIT)	/* waits for a submit worker; not marked */	\

@@ -1,5 +1,6 @@
 /*
- * rig_inject.c - arming fault points (common/inject.h) and waiting for them.
+ * rig_inject.c - arming fault points (common/process/inject.h) and waiting
+ * for them.
  */
 #include <dirent.h>
 #include <stdio.h>

@@ -33,7 +33,7 @@ fail_text() {
 	esac
 }
 
-# doc/FAULTPOINTS.md as macros: K_ (killed) and O_ (orphan), see ROW()
+# doc/internals/FAULTPOINTS.md as macros: K_ (killed) and O_ (orphan), see ROW()
 page() {
 	awk -F'|' '
 	/^## /		{ table = "" }
@@ -46,7 +46,7 @@ page() {
 		v = ($4 ~ /requeue/) + 2 * ($4 ~ /park/) + 4 * ($4 ~ /poll/)
 		v += 8 * ($5 ~ /0/) + 16 * ($5 ~ /1/)
 		printf "-D%s_%s=%d ", table, name, v
-	}' "$srcdir/doc/FAULTPOINTS.md"
+	}' "$srcdir/doc/internals/FAULTPOINTS.md"
 }
 
 has_ltl() {

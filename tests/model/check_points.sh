@@ -1,5 +1,5 @@
 #!/bin/sh
-# check_points.sh - the models' fault points against doc/FAULTPOINTS.md.
+# check_points.sh - the models' fault points against doc/internals/FAULTPOINTS.md.
 #
 # Every point that a model names must be on that page; every point of the page
 # must be in a model, or in tests/model/not-modelled with a reason.  Prints
@@ -8,7 +8,7 @@
 set -u
 srcdir=${srcdir:-.}
 here=$srcdir/tests/model
-page=$srcdir/doc/FAULTPOINTS.md
+page=$srcdir/doc/internals/FAULTPOINTS.md
 bad=0
 
 points='\<\(submit\|poll\|exec\|super\)\.[a-z_]*\>'

@@ -2,7 +2,7 @@
 TESTS += tests/model/check_points.sh
 FULL_TESTS += tests/model/check_model.sh
 EXTRA_DIST += \
-	doc/FAULTPOINTS.md \
+	doc/internals/FAULTPOINTS.md \
 	tests/model/README.md \
 	tests/model/check_model.sh \
 	tests/model/check_points.sh \

@@ -5,7 +5,7 @@
  * what it committed (forget.pml has one that does not); SUBMITTED is an end
  * here (poll.pml goes on from there).
  *
- * POINTS: one death, and its end is what doc/FAULTPOINTS.md says of the point.
+ * POINTS: one death, and its end is what doc/internals/FAULTPOINTS.md says of the point.
  * IDEM: the provider honours an idempotency key for a while.
  * LOOKUP: the provider can be asked for our own id.
  * CALLBACK: the provider calls the URL of an attempt that it accepted.

@@ -1,8 +1,8 @@
 /*
  * check_crash.c - death in every gap between two durable steps.
  *
- * doc/FAULTPOINTS.md is the table: for each row one task runs, a process
- * dies (or stops) at that point, and the row, the ledger and the receipts
+ * doc/internals/FAULTPOINTS.md is the table: for each row one task runs, a
+ * process dies (or stops) at that point, and the row, the ledger and receipts
  * must say exactly what the page says.  The points in the sources and on the
  * page are the same set.
  */
@@ -277,7 +277,7 @@ crash_read_source(const char *path, const struct stat *st, int type,
 		if (p != NULL && sscanf(p + strcspn(p, "("),
 		    "(\"%39[a-z._]\"", point) == 1)
 			ck_assert_msg(crash_find("kill", point) != NULL,
-			    "%s of %s is not in doc/FAULTPOINTS.md", point,
+			    "%s of %s is not in FAULTPOINTS.md", point,
 			    path);
 	}
 	(void)fclose(f);
@@ -298,7 +298,7 @@ main(int argc, char **argv)
 	}
 	pgtest_start(argc, argv);
 	wanted = argc > 1 ? argv[1] : NULL;
-	nfaults = fault_table_read(rig_printf("%s/doc/FAULTPOINTS.md",
+	nfaults = fault_table_read(rig_printf("%s/doc/internals/FAULTPOINTS.md",
 	    rig_srcdir()), faults, FAULT_MAX);
 	tc = tcase_create("page");
 	tcase_add_test(tc, test_page_is_complete);

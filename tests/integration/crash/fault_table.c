@@ -1,5 +1,5 @@
 /*
- * fault_table.c - reads the tables of doc/FAULTPOINTS.md.
+ * fault_table.c - reads the tables of doc/internals/FAULTPOINTS.md.
  */
 #include <stdio.h>
 #include <stdlib.h>

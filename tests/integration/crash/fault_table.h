@@ -1,5 +1,5 @@
 /*
- * fault_table.h - doc/FAULTPOINTS.md as data: the written verdicts are what
+ * fault_table.h - FAULTPOINTS.md as data: the written verdicts are what
  * the tests expect, so the page cannot say anything else than the code does.
  */
 #ifndef PAYONCE_TEST_FAULT_TABLE_H

@@ -1,6 +1,6 @@
 /*
  * check_permission.c - msg_check() walked over everything, and the table of
- * doc/PROTOCOL.md compared with messages.def.
+ * doc/internals/PROTOCOL.md compared with messages.def.
  */
 #include <stdio.h>
 #include <string.h>
@@ -181,7 +181,7 @@ put_bits(struct buf *b, unsigned int bits, const char *const *names)
 static const char *const role_words[] = { "submit", "poll", "exec", "store",
     NULL };
 
-/* One row as doc/PROTOCOL.md has it. */
+/* One row as doc/internals/PROTOCOL.md has it. */
 static void
 put_row(struct buf *b, const struct tool_message *msg)
 {
@@ -214,8 +214,9 @@ put_row(struct buf *b, const struct tool_message *msg)
 START_TEST(test_document)
 {
 	const char *srcdir = getenv("srcdir");
-	char *path = mem_printf("%s/doc/PROTOCOL.md", srcdir != NULL ? srcdir :
-	    "."), *text = NULL, *table = NULL, *end = NULL;
+	char *path = mem_printf("%s/doc/internals/PROTOCOL.md",
+	    srcdir != NULL ? srcdir : ".");
+	char *text = NULL, *table = NULL, *end = NULL;
 	struct buf want;
 	size_t i = 0;
 

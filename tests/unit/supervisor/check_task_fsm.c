@@ -1,6 +1,6 @@
 /*
  * check_task_fsm.c - what the table of a task's states promises, whatever
- * its functions do, and the same table in doc/STATES.md.
+ * its functions do, and the same table in doc/internals/STATES.md.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -187,7 +187,7 @@ START_TEST(table_is_as_written)
 	char path[1024], line[256], want[256];
 	FILE *page = NULL, *rows = tmpfile();
 
-	(void)snprintf(path, sizeof(path), "%s/doc/STATES.md",
+	(void)snprintf(path, sizeof(path), "%s/doc/internals/STATES.md",
 	    dir != NULL ? dir : ".");
 	page = fopen(path, "r");
 	ck_assert_msg(page != NULL, "cannot open %s", path);
