@@ -139,6 +139,7 @@ const struct provider_key provider_keys[] = {
 	KEY("hosts", any_hosts, hosts),
 	KEY("tls_groups", words, tls_groups, .is_single = true),
 	KEY("reuse_connections", yes_or_no, reuses_connections, .usual = "no"),
+	KEY("spare_connections", yes_or_no, keeps_spares, .usual = "yes"),
 	KEY("ca_file", path, ca_file),
 	KEY("proxy", proxy_url, proxy),
 	KEY("concurrency", number, concurrency, .min = 1, .max = 100000),

@@ -318,6 +318,7 @@ struct provider {
 	char			*ca_file;	/* NULL: the system's */
 	struct words		 tls_groups;
 	bool			 reuses_connections;
+	bool			 keeps_spares;
 	char			*proxy;		/* NULL: none */
 	struct words		 model_prefixes;
 	struct words		 vars;		/* "name=value" */

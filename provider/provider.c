@@ -261,6 +261,12 @@ provider_key_life_ms(const struct provider *p)
 }
 
 bool
+provider_keeps_spares(const struct provider *p)
+{
+	return p->keeps_spares && !p->reuses_connections;
+}
+
+bool
 provider_reuses_connections(const struct provider *p)
 {
 	return p->reuses_connections;

@@ -112,6 +112,7 @@ const char	*provider_secret_name(const struct provider *);
 int64_t		 provider_key_life_ms(const struct provider *);
 /* certificates that are trusted, absolute path; NULL: the system's */
 const char	*provider_ca_file(const struct provider *);
+bool		 provider_keeps_spares(const struct provider *);
 bool		 provider_reuses_connections(const struct provider *);
 const char	*provider_tls_groups(const struct provider *);	/* or NULL */
 /* the proxy that all its requests go through, as a URL; NULL: none */

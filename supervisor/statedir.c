@@ -83,7 +83,7 @@ void
 statedir_make(struct super *super)
 {
 	static const char *const theirs[] = { "receipts", "receipts/open",
-	    "receipts/damaged", "artifacts", "work", BODIES_DIR };
+	    "receipts/damaged", "artifacts", "work", "spares", BODIES_DIR };
 	uid_t uid = 0;
 	gid_t gid = 0;
 	size_t i = 0;

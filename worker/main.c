@@ -103,6 +103,7 @@ main(int argc, char *argv[], char *envp[])
 	if (sha256_text("", 0, sum) < 0)
 		fatalx("no memory to start");
 	if (!is_server || forkserver_run(&w, ca_file)) {
+		w.is_forked = is_server;
 		if (w.is_sandboxed && w.ops == &webhook_ops)
 			confine_calls(0);
 		else if (w.is_sandboxed)

@@ -43,6 +43,7 @@ struct role_ops {
 struct worker {
 	enum worker_role	  role;
 	bool			  is_sandboxed;
+	bool			  is_forked;	/* by the fork server */
 	const struct role_ops	 *ops;
 	void			 *state;	/* the role's own, or NULL */
 	char			 *kind;		/* of the command line */

@@ -22,7 +22,7 @@ struct confine_paths {
 	const char	*hidden[HIDDEN_MAX - 1];	/* and sysconfdir */
 	const char	*readable[CONFINE_PATHS];
 	const char	*removable;
-	const char	*writable[2];
+	const char	*writable[3];
 };
 
 /* Leaves the system calls of a network client: no exec, fork or listen. */

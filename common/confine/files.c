@@ -158,6 +158,7 @@ confine_files(const struct confine_paths *paths)
 	    FS_READ | LANDLOCK_ACCESS_FS_REMOVE_FILE);
 	files_allow(ruleset, paths->writable[0], writing);
 	files_allow(ruleset, paths->writable[1], writing);
+	files_allow(ruleset, paths->writable[2], writing);
 #ifdef PAYONCE_INJECT
 	if (getenv("PAYONCE_INJECT_DIR") != NULL)
 		files_allow(ruleset, getenv("PAYONCE_INJECT_DIR"), writing);

@@ -29,32 +29,40 @@ gate_prereq(void *arg, char *remote, char *local, int remote_port,
 	    c->use == HTTP_RELAY))
 		return CURL_PREREQFUNC_ABORT;
 	/* submit_gate() in submit/send.c: asks for the mark on the row */
-	if (c->use == HTTP_PAID && (c->on_gate == NULL ||
-	    c->on_gate(c->arg) != 0))
+	if ((c->use == HTTP_PAID || c->use == HTTP_SPARE) &&
+	    (c->on_gate == NULL || c->on_gate(c->arg) != 0))
 		return CURL_PREREQFUNC_ABORT;
 	c->is_passed = true;
 	return CURL_PREREQFUNC_OK;
 }
 
+/* libcurl does not say which socket it is, so the local port identifies it. */
+int
+gate_socket(const struct http_call *c)
+{
+	for (int i = 0; i < 2; i++) {
+		const int fd = c->sockets[i];
+		struct sockaddr_in6 own = { 0 };	/* IPv4's port, too */
+		socklen_t len = sizeof(own);
+
+		if (getsockname(fd, (struct sockaddr *)&own, &len) == 0 &&
+		    own.sin6_family == (i == 0 ? AF_INET : AF_INET6) &&
+		    ntohs(own.sin6_port) == c->local_port)
+			return fd;
+	}
+	return -1;
+}
+
 /*
- * A slow mark can outlast the server's idle timeout.  libcurl does not say
- * which of its sockets has connected, so the local port identifies it.  Session
- * tickets make a new TLS connection readable: only a FIN or a reset counts.
+ * A slow mark can outlast the server's idle timeout.  Session tickets make a
+ * new TLS connection readable: only a FIN or a reset counts.
  */
 bool
 gate_is_closed(const struct http_call *c)
 {
-	for (int i = 0; i < 2; i++) {
-		struct pollfd p = { .fd = c->sockets[i], .events = POLLRDHUP };
-		struct sockaddr_in6 own = { 0 };	/* IPv4's port, too */
-		socklen_t len = sizeof(own);
+	struct pollfd p = { .fd = gate_socket(c), .events = POLLRDHUP };
 
-		if (getsockname(p.fd, (struct sockaddr *)&own, &len) == 0 &&
-		    own.sin6_family == (i == 0 ? AF_INET : AF_INET6) &&
-		    ntohs(own.sin6_port) == c->local_port)
-			return poll(&p, 1, 0) > 0;
-	}
-	return false;
+	return poll(&p, 1, 0) > 0;
 }
 
 /*
@@ -76,8 +84,8 @@ gate_progress(void *arg, curl_off_t dl_total, curl_off_t dl_now,
 	if (curl_easy_getinfo(c->easy, CURLINFO_REQUEST_SIZE, &sent) !=
 	    CURLE_OK)
 		return 0;
-	if (dl_now > 0 ||
-	    (sent > 0 && ul_now >= (curl_off_t)c->request.body_len)) {
+	if (dl_now > 0 || (sent > 0 && ul_now >=
+	    (curl_off_t)(c->request.body_len + c->request.rest_len))) {
 		c->is_out = true;
 		if (c->on_out != NULL)
 			c->on_out(c->arg);

@@ -26,6 +26,7 @@
 #include "common/mono.h"
 #include "common/text.h"
 #include "common/transfer/reuse.h"
+#include "common/transfer/spare.h"
 #include "common/transfer/trust.h"
 
 #define HTTP_POOL		64u	/* easy handles kept for reads */
@@ -46,6 +47,7 @@ struct http {
 	CURLM			*multi;
 	CURLSH			*sessions;	/* for TLS resumption */
 	struct reuse		*reuse;
+	struct spares		*spares;	/* or NULL */
 	CURL			*pool[HTTP_POOL];
 	unsigned int		 npool;
 	unsigned int		 running;
@@ -129,6 +131,19 @@ http_new(struct event_base *base, const struct provider *provider,
 	return 0;
 }
 
+void
+http_keep_spares(struct http *h, const char *limit_path, bool is_lazy)
+{
+	h->spares = spares_new(h->base, h, limit_path, is_lazy);
+}
+
+static bool
+http_uses_spares(const struct http_call *c)
+{
+	return c->use == HTTP_PAID && c->http->spares != NULL &&
+	    strncasecmp(c->request.url, "https://", 8) == 0;
+}
+
 const struct provider *
 http_provider(const struct http *h)
 {
@@ -142,6 +157,7 @@ http_free(struct http **hp)
 
 	if (h == NULL)
 		return;
+	spares_free(h->spares);
 	while (h->npool > 0)
 		curl_easy_cleanup(h->pool[--h->npool]);
 	reuse_free(h->reuse);
@@ -239,9 +255,16 @@ http_call_done(struct http_call *c)
 }
 
 bool
+http_take_connection(struct http_call *c)
+{
+	return !http_uses_spares(c) || spares_take(c->http->spares, c);
+}
+
+bool
 http_is_closed(const struct http_call *c)
 {
-	return gate_is_closed(c) || reuse_is_closed(c->http->reuse, c->easy);
+	return gate_is_closed(c) || reuse_is_closed(c->http->reuse, c->easy) ||
+	    (http_uses_spares(c) && spares_is_stale(c->http->spares));
 }
 
 unsigned int
@@ -324,6 +347,9 @@ http_set(struct http_call *c)
 		SET(c->easy, CURLOPT_TIMEOUT_MS, (long)c->request.timeout_ms);
 	if (c->use == HTTP_PAID || c->use == HTTP_RELAY)
 		return http_set_once(c);
+	if (c->use == HTTP_SPARE)
+		return spares_set_options(c->http->spares, c->easy) ? 0 :
+		    PO_EINVAL;
 	if (c->use == HTTP_STREAM)	/* thousands wait, for a line each */
 		SET(c->easy, CURLOPT_BUFFERSIZE, HTTP_STREAM_BUFFER);
 	else if (c->use != HTTP_READ) {
@@ -450,7 +476,7 @@ http_set_proxy(struct http_call *c)
 /*
  * libcurl sends a request again by itself when a connection that it had kept
  * turns out to be dead.  gate.c refuses that, which leaves the outcome unknown,
- * so the connection is new unless reuse.c can save a TLS handshake.
+ * so the connection is new, or an unused spare, unless reuse.c has kept one.
  * http_set_common() and http_set_headers() exclude what else could make libcurl
  * send twice: redirects, proxies, authentication in rounds, "Expect".
  */
@@ -459,7 +485,11 @@ http_set_once(struct http_call *c)
 {
 	const struct provider *p = http_provider(c->http);
 
-	if (c->use != HTTP_PAID || p == NULL ||
+	if (http_uses_spares(c)) {
+		SET(c->easy, CURLOPT_FRESH_CONNECT,
+		    (long)!spares_begin(c->http->spares, c));
+		SET(c->easy, CURLOPT_FORBID_REUSE, 1L);
+	} else if (c->use != HTTP_PAID || p == NULL ||
 	    !provider_reuses_connections(p) ||
 	    strncasecmp(c->request.url, "https:", 6) != 0 ||
 	    !reuse_begin(c->http->reuse, c->easy)) {
@@ -934,6 +964,8 @@ http_release(struct http_call *c)
 	struct http *h = c->http;
 
 	h->running--;
+	if (http_uses_spares(c))
+		spares_end(h->spares, c);
 	if (c->use == HTTP_PAID) {
 		reuse_end(h->reuse, h->multi, c->easy,
 		    c->code == CURLE_OK ? c->status : 0);
@@ -942,7 +974,8 @@ http_release(struct http_call *c)
 		return;
 	}
 	(void)curl_multi_remove_handle(h->multi, c->easy);
-	if (h->npool < HTTP_POOL) {
+	/* A reset would leave a spare's handle attached to their cache. */
+	if (c->use != HTTP_SPARE && h->npool < HTTP_POOL) {
 		curl_easy_reset(c->easy);
 		h->pool[h->npool++] = c->easy;
 	} else

@@ -1,7 +1,7 @@
 /*
  * http.h - requests over libcurl's multi interface on the worker's loop.
  *
- * What stops a second paid request: its connection is new and never used
+ * What stops a second paid request: its connection is unused and never used
  * again (http_set_once() in http.c), and libcurl has to ask the gate before it
  * sends, which lets one request through (gate.c).
  *
@@ -31,6 +31,7 @@ enum http_use {
 	HTTP_DOWNLOAD,		/* a GET of any length, to on_data */
 	HTTP_STREAM,		/* the same, of events: mostly silent */
 	HTTP_RELAY,		/* somebody else's: once, to on_data */
+	HTTP_SPARE,		/* only connects; see spare.c */
 	HTTP_PUT		/* a file, signed; to the operator's store */
 };
 
@@ -108,6 +109,8 @@ unsigned int http_most(unsigned int limit);
  */
 int	 http_new(struct event_base *, const struct provider *,
 	    struct http **ret);
+/* Turns spare connections on; the arguments are those of spares_new(). */
+void	 http_keep_spares(struct http *, const char *limit_path, bool is_lazy);
 /* Ends a running call with that code; not from within its callbacks. */
 void	 http_end(struct http_call *, CURLcode);
 const struct provider *http_provider(const struct http *);
@@ -125,7 +128,9 @@ void	 http_cancel(struct http_call *);
 void	 http_resume(struct http_call *);
 /* http_call_done() frees what the call collected; it may be reused then. */
 void	 http_call_done(struct http_call *);
-/* For on_gate: the server has closed the connection. */
+/* For on_gate, before the mark; false: the connection must not be used. */
+bool	 http_take_connection(struct http_call *);
+/* For on_gate: the server has closed the connection, or may be about to. */
 bool	 http_is_closed(const struct http_call *);
 unsigned int http_running(const struct http *);
 /* http_answer() borrows the call; mem_free(ret->headers).  0 or PO_ENOMEM. */
@@ -147,6 +152,8 @@ curl_socket_t peer_open_socket(void *call, curlsocktype,
 
 /* gate_prereq() is libcurl's callback before a request leaves. */
 int	 gate_prereq(void *call, char *, char *, int, int);
+/* The socket that has connected, or -1. */
+int	 gate_socket(const struct http_call *);
 /* gate_is_closed() is http_is_closed() for a new connection. */
 bool	 gate_is_closed(const struct http_call *);
 /* gate_progress() notices when the last byte of a paid request is out. */

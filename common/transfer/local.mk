@@ -20,6 +20,10 @@ libtransfer_a_SOURCES = \
 	common/transfer/result.h \
 	common/transfer/reuse.c \
 	common/transfer/reuse.h \
+	common/transfer/spare.c \
+	common/transfer/spare.h \
+	common/transfer/spare_limit.c \
+	common/transfer/spare_limit.h \
 	common/transfer/store.c \
 	common/transfer/store.h \
 	common/transfer/trust.c \

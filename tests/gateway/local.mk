@@ -15,6 +15,7 @@ TESTS += tests/gateway/t_api.sh tests/gateway/t_callbacks.sh \
 FULL_TESTS += tests/gateway/t_addresses.sh
 FULL_TESTS += tests/gateway/t_callback_kills.sh
 FULL_TESTS += tests/gateway/t_hosts.sh tests/gateway/t_reuse.sh
+FULL_TESTS += tests/gateway/t_spares.sh
 FULL_TESTS += tests/gateway/t_trouble.sh
 FULL_TESTS += tests/gateway/t_refusals.sh
 EXTRA_DIST += tests/gateway/t_refusals.sh tests/gateway/refusals.py
@@ -64,6 +65,8 @@ EXTRA_DIST += \
 	tests/gateway/recorded.py \
 	tests/gateway/reuse.py \
 	tests/gateway/t_reuse.sh \
+	tests/gateway/spares.py \
+	tests/gateway/t_spares.sh \
 	tests/gateway/sdks.py \
 	tests/gateway/stopping.py \
 	tests/gateway/t_stopping.sh \

@@ -70,7 +70,7 @@ sandbox_files(const struct worker *w)
 	    strrchr(w->secret_path, '/') : NULL;
 	struct confine_paths paths = { .removable = NULL };
 	char *secrets = NULL, *artifacts = NULL, *receipts = NULL;
-	char *bodies = NULL;
+	char *bodies = NULL, *spares = NULL;
 
 	if (w->role == ROLE_EXEC && w->ops != &webhook_ops)
 		return;		/* exec/guard.c confines each program */
@@ -87,11 +87,14 @@ sandbox_files(const struct worker *w)
 		paths.removable = artifacts = state_folder(w, "artifacts");
 	if (w->role != ROLE_STORE)
 		paths.writable[0] = artifacts;
-	if (w->role == ROLE_SUBMIT)
+	if (w->role == ROLE_SUBMIT) {
 		paths.writable[1] = receipts = state_folder(w, "receipts");
+		paths.writable[2] = spares = state_folder(w, "spares");
+	}
 	confine_files(&paths);
 	mem_free(secrets);
 	mem_free(artifacts);
 	mem_free(receipts);
 	mem_free(bodies);
+	mem_free(spares);
 }

@@ -230,6 +230,8 @@ submit_gate(void *arg)
 		return submit_gate_refused(s, "leaving");
 	if (!submit_has_lease(s))
 		return submit_gate_refused(s, "lease_lost");
+	if (!http_take_connection(&s->call))
+		return submit_gate_refused(s, "connection_closed");
 	/* the row of a resend has its mark since the first request */
 	if (s->job.mode != ASSIGN_RESEND && submit_ask_mark(s) < 0)
 		return -1;

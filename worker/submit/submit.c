@@ -92,8 +92,20 @@ submit_stop(struct worker *w)
 int
 submit_need_http(struct submit *s)
 {
-	return s->http != NULL ? 0 : http_new(s->w->base, s->w->provider,
-	    &s->http);
+	const struct worker *w = s->w;
+	char *path = NULL;
+	int rc = 0;
+
+	if (s->http != NULL ||
+	    (rc = http_new(w->base, w->provider, &s->http)) < 0 ||
+	    !provider_keeps_spares(w->provider))
+		return rc;
+	/* Most workers that are forked for a burst get only one request. */
+	if ((path = mem_printf("%s/spares/%s", w->state_dir,
+	    w->provider_name)) != NULL)
+		http_keep_spares(s->http, path, w->is_forked);
+	mem_free(path);
+	return 0;
 }
 
 void
