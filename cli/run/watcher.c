@@ -22,12 +22,20 @@ enum { POLL_MS = 1000 };
 static bool
 say_waiting(struct attempt *a)
 {
-	char	 kind[64] = "";
+	char	 kind[64] = "", error[400] = "";
 
 	if (!report_get(a, "?waiting") ||
 	    jtext_type(report_member(a, "waiting")) != JTEXT_OBJECT)
 		return false;
 	json_copy(report_member(a, "waiting/kind"), kind, sizeof(kind));
+	if (jtext_is(report_member(a, "waiting/for"), "connection")) {
+		json_copy(report_member(a, "waiting/error"), error,
+		    sizeof(error));
+		cli_fail(a->cli, "check the network and the vendor's base URL; "
+		    "payonce keeps trying", "calls are waiting, since %s "
+		    "cannot be reached; nothing was sent: %s", kind, error);
+		return true;
+	}
 	(void)fprintf(stderr, "payonce: run %s: calls are waiting while %lld "
 	    "run: ", a->name, (long long)json_count(report_member(a,
 	    "waiting/running")));

@@ -142,6 +142,13 @@ BEGIN
 	RETURN NEXT;
 END $$;
 
+-- Whether a task's last try ended before it had a connection to the provider.
+CREATE OR REPLACE FUNCTION payonce.is_unreached(p_reason text) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT coalesce(p_reason IN ('connect_failed', 'connect_timeout',
+	    'resolve_failed', 'tls_failed'), false)
+$$;
+
 -- The counts and sums of an attempt.  A call that was requeued since the attempt
 -- began counts as bought, and what its lost attempts may have cost as at risk.
 CREATE OR REPLACE FUNCTION payonce.run_totals(p_job bigint, p_attempt text,
@@ -156,6 +163,18 @@ BEGIN
 		    t.cost_actual IS NULL AS is_estimate, p.lost, p.at_risk,
 		    CASE WHEN t.status = 'OUTCOME_UNKNOWN' THEN 'at_risk'
 			WHEN c.is_buyer OR p.lost > 0 THEN 'spent'
+			-- An operator requeued it between two attempts: it is new
+			-- to the first attempt that gets it.
+			WHEN t.attempt > 1 AND EXISTS (
+			    SELECT FROM payonce.past_attempt q
+			     WHERE q.task_id = t.id AND q.action = 'requeue')
+			 AND NOT EXISTS (
+			    SELECT FROM payonce.run_attempt e
+			      JOIN payonce.run_call o USING (job_id, attempt)
+			     WHERE e.job_id = p_job AND e.began_at < a.began_at
+			       AND o.print = c.print AND o.n = c.n
+			       AND o.is_received AND NOT o.got_error)
+			THEN 'spent'
 			ELSE 'saved' END AS class
 		  FROM payonce.run_call c
 		  JOIN payonce.job j ON j.id = c.job_id
@@ -173,7 +192,8 @@ BEGIN
 		   AND (c.is_buyer OR c.is_received OR c.token IS NOT NULL
 		    OR c.task_id = t.id OR t.status = 'OUTCOME_UNKNOWN')
 		   AND (t.submit_started_at IS NOT NULL OR (t.finished_at IS NULL
-			AND t.reason IS DISTINCT FROM 'budget'))),
+			AND t.reason IS DISTINCT FROM 'budget'
+			AND NOT payonce.is_unreached(t.reason)))),
 	sums AS (SELECT m.class, u.currency, sum(m.cost) AS cost FROM touched u,
 		LATERAL (VALUES (u.class, u.cost), ('at_risk', u.at_risk))
 		    m(class, cost)
@@ -193,18 +213,21 @@ BEGIN
 	  INTO body, is_running FROM touched u;
 END $$;
 
--- Why calls of a run have been queued for over a second: 'reservation', 'slot' or
--- NULL.  "+ 0" keeps the plan off the job's index.
+-- Why calls of a run have been queued for over a second: 'connection',
+-- 'reservation', 'slot' or NULL.  "+ 0" keeps the plan off the job's index.
 CREATE OR REPLACE FUNCTION payonce.run_waiting(p_job bigint) RETURNS jsonb
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
-	RETURN (SELECT jsonb_build_object('for', CASE WHEN q.is_reserved
-		THEN 'reservation' ELSE 'slot' END, 'kind', q.kind,
+	RETURN (SELECT jsonb_build_object('for', CASE WHEN q.error IS NOT NULL
+		THEN 'connection' WHEN q.is_reserved THEN 'reservation'
+		ELSE 'slot' END, 'kind', q.kind, 'error', q.error,
 		'calls', q.calls, 'running', r.calls)
 	  FROM (SELECT t.kind, count(*) AS calls,
-		    bool_or(t.reason = 'reserved') AS is_reserved
+		    bool_or(t.reason = 'reserved') AS is_reserved,
+		    max(coalesce(t.detail, t.reason))
+			FILTER (WHERE payonce.is_unreached(t.reason)) AS error
 		  FROM payonce.call c
 		  JOIN payonce.generation_task t ON t.id = c.task_id
 		 WHERE NOT c.is_answered AND t.status = 'PENDING'
@@ -214,7 +237,8 @@ BEGIN
 	       LATERAL (SELECT count(*) FROM payonce.generation_task t
 		WHERE t.kind = q.kind AND t.status IN ('RUNNING', 'SUBMITTED'))
 		r(calls)
-	 WHERE q.is_reserved OR r.calls >= (SELECT min(nullif(
+	 WHERE q.error IS NOT NULL OR q.is_reserved
+	    OR r.calls >= (SELECT min(nullif(
 		(h.kinds->>q.kind)::int, 0)) FROM payonce.host h
 		WHERE h.left_at IS NULL) LIMIT 1);
 END $$;
