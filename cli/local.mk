@@ -61,6 +61,7 @@ libcli_a_SOURCES = \
 	cli/doctor/server.c \
 	cli/doctor/store.c \
 	cli/doctor/work.c \
+	cli/instance/base.c \
 	cli/instance/child.c \
 	cli/instance/directory.c \
 	cli/instance/hold.c \

@@ -92,21 +92,6 @@ put_kind(const struct plan *p, const char *name, struct buf *text)
 	    concurrency : usual) == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
-/* Azure's APIs share an endpoint, but some go on from /openai to /openai/v1. */
-static const char *
-rest_of_base(const struct desc_item *shipped, const char *base)
-{
-	const char	*last = strrchr(base, '/');
-	const char	*path = shipped != NULL && shipped->nvalues > 0 ?
-			    strstr(shipped->values[0], "://") : NULL;
-
-	if (path == NULL || strstr(path, "{var:") == NULL ||
-	    (path = strchr(path + 3, '/')) == NULL ||
-	    strncmp(path, last, strlen(last)) != 0 || path[strlen(last)] != '/')
-		return "";
-	return path + strlen(last);
-}
-
 /*
  * A key belongs to the base URL beside it, and must not go to the vendor whose
  * variable it only borrows.  The user's settings take precedence.
@@ -115,20 +100,26 @@ static int
 put_vendor(const struct plan *p, const struct vendor *v, struct buf *text)
 {
 	const struct desc_item	*base;
+	const struct desc	*d;
 	const char		*api;
+	struct buf		 keys;
 	size_t			 at = 0;
 	int			 rc = 0;
 
+	buf_init(&keys, 1 << 20);
 	while (rc == 0 && (api = vendor_next_api(p, v, &at)) != NULL) {
-		base = desc_find(conf_find_provider(p->conf, api)->desc,
-		    "base");
+		d = conf_find_provider(p->conf, api)->desc;
+		base = desc_find(d, "base");
+		buf_truncate(&keys, 0);
 		if (v->base[0] != '\0' && (base == NULL ||
 		    !text_is_same(base->file, p->site->conf)) &&
-		    settings_put_base(text, api, v->base, rest_of_base(base,
-		    v->base)) != 0)
-			return EXIT_CODE_FAILED;
-		rc = put_kind(p, api, text);
+		    (base_put_keys(p, d, v->base, &keys) != 0 ||
+		    settings_put_keys(text, api, buf_text(&keys)) != 0))
+			rc = EXIT_CODE_FAILED;
+		else
+			rc = put_kind(p, api, text);
 	}
+	buf_done(&keys);
 	return rc;
 }
 

@@ -71,10 +71,17 @@ int	 settings_check(const struct plan *, const struct vendor *,
 /* Remembers the settings, and that they were given with these keys. */
 int	 settings_save(const struct plan *, const struct vendor *,
 	    size_t count);
-/* Adds a base URL to the provider's section in text, or appends a section. */
-int	 settings_put_base(struct buf *text, const char *provider,
-	    const char *base, const char *rest);
+/* Adds keys to the provider's section in text, or appends a section. */
+int	 settings_put_keys(struct buf *text, const char *provider,
+	    const char *keys);
 /* Names the remembered settings that apply. */
 void	 settings_announce(const struct plan *);
+
+/* base.c */
+
+struct desc;
+/* Appends the keys that point the provider d at a base URL. */
+int	 base_put_keys(const struct plan *, const struct desc *d,
+	    const char *base, struct buf *keys);
 
 #endif

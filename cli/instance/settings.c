@@ -148,8 +148,7 @@ settings_save(const struct plan *p, const struct vendor *v, size_t count)
 
 /* A file may have only one section for a provider.  The lines do not move. */
 int
-settings_put_base(struct buf *text, const char *provider, const char *base,
-    const char *rest)
+settings_put_keys(struct buf *text, const char *provider, const char *keys)
 {
 	char		*pattern = mem_printf("^([^#\n]*[[:space:]}])?provider"
 			    "[[:space:]]+[\"']?%s[\"']?[[:space:]]*[{]",
@@ -163,11 +162,11 @@ settings_put_base(struct buf *text, const char *provider, const char *base,
 	    regcomp(&section, pattern, REG_EXTENDED | REG_NEWLINE) == 0) {
 		if (regexec(&section, old, 1, &found, 0) == 0) {
 			buf_truncate(text, (size_t)found.rm_eo);
-			rc = buf_printf(text, " base = '%s%s' %s", base, rest,
+			rc = buf_printf(text, " %s %s", keys,
 			    old + found.rm_eo);
 		} else
-			rc = buf_printf(text, "provider %s { base = '%s%s' }\n",
-			    provider, base, rest);
+			rc = buf_printf(text, "provider %s { %s }\n", provider,
+			    keys);
 		regfree(&section);
 	}
 	mem_free(pattern);

@@ -30,6 +30,8 @@ class Shop(unittest.TestCase):
             finally:
                 first.kill()
             self.assertIn("500 tasks, about $15.00", first.communicate()[0])
+        # Workers that had won their marks still send.  The instance ends after them.
+        subprocess.run(["flock", state / "sandbox.lock", "true"], check=True)
         sent = len(rig.bought)
         self.assertIn("nothing new", rig.run(*batch, "--dry-run"))
         self.assertTrue(len(rig.bought) == sent < 500)

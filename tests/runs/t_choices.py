@@ -8,6 +8,7 @@ import re
 import shlex
 import shutil
 import signal
+import socket
 import sys
 import unittest
 import urllib.parse
@@ -78,6 +79,13 @@ class LostCalls(Base):
         self.assertEqual((rig.counts(err), len(self.charges)), ((1, 1), 3))
         self.assertNotIn("risk", out)
         self.assertEqual(rig.counts(self.ask(*prompts)[1]), (2, 0))
+
+    def test_a_call_that_an_operator_requeued_counts_as_bought_once(self):
+        self.errors.append((500, "server_error"))
+        task = re.search(r" show (\d+)", self.ask(self.tag)[1])[1]
+        rig.finish(site.payonce("resolve", task, "requeue", "--actor", "me", "--note", "again"))
+        self.assertEqual(rig.counts(self.ask(self.tag)[1]), (0, 1))
+        self.assertEqual(rig.counts(self.ask(self.tag)[1]), (1, 0))
 
     def test_the_programs_own_retry_goes_through(self):
         self.errors += [(500, "server_error"), (0, ""), (502, "x"), (0, ""), (503, "x")]
@@ -185,6 +193,11 @@ class Identity(Base):
             headers = {"anthropic-version": version} if version else {"x-other": "1"}
             self.assertEqual(rig.counts(self.ask(self.message() | {"headers": headers})[1]), counts)
 
+    def test_a_base_url_may_resolve_to_a_private_address(self):
+        url = till.url.replace("127.0.0.1", "127.1") + "/v1"
+        self.assertEqual(self.statuses(self.tag, more=["--state", site.top / "proxy"],
+                                       OPENAI_BASE_URL=url), [200])
+
     def test_another_address_needs_a_choice(self):
         other, state = Till(), ["--state", site.top / "it's here"]
         moved = {"OPENAI_BASE_URL": f"{other.url}/v1"}
@@ -279,6 +292,16 @@ class NotInTheWay(Base):
             self.assertIn(words, next(line for line in run.stderr if "calls are waiting" in line))
             till.gate.set()
             self.assertNotIn("waiting", rig.finish(run)[1])
+
+    def test_a_vendor_that_cannot_be_reached_is_named(self):
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            port = closed.getsockname()[1]
+            run = self.start(*calls(self.tag), more=["--state", site.top / "closed"],
+                             OPENAI_BASE_URL=f"http://127.0.0.1:{port}/v1")
+            self.assertIn(f"port {port}", next(line for line in run.stderr if "be reached" in line))
+            run.terminate()
+            self.assertIn("0 bought", rig.finish(run, 128 + signal.SIGTERM)[1])
 
     def test_a_program_that_outlives_its_run_buys_nothing(self):
         for number in signal.SIGKILL, signal.SIGTERM:
