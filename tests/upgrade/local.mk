@@ -3,6 +3,7 @@ upgrade_scripts = \
 	tests/upgrade/t_changes.sh \
 	tests/upgrade/t_from_6937d36.sh \
 	tests/upgrade/t_from_b7da2d4.sh \
+	tests/upgrade/t_from_ba82f125.sh \
 	tests/upgrade/t_from_f4d989e.sh \
 	tests/upgrade/t_manuals.py \
 	tests/upgrade/t_rolling.sh \

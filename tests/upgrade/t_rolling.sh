@@ -59,7 +59,8 @@ start()
 answers() { [ "$(draw "$1")" = 200 ]; }
 
 warns() { "$build/payonce" -c "$dir/payonce.conf" doctor |
-	grep -q "^warn  versions  *the hosts run 0.1.0, $version"; }
+	grep -q "^warn  versions  *the hosts run $("$old/payonced" -V |
+	cut -d ' ' -f 2), $version"; }
 # A current host joins the old one.
 mixed()
 {
@@ -188,7 +189,8 @@ roll()
 	down
 }
 
-roll f4d989e
-roll b7da2d4
+for release in ${*:-f4d989e b7da2d4 ba82f125}; do
+	roll "$release"
+done
 echo "$checks checks, $failures failed"
 [ "$failures" = 0 ]
