@@ -98,6 +98,7 @@ static const struct verb verbs[] = {
 	    "--dedupe KEY      identifies the batch, instead of DIR\n"
 	    "--retry           buys failed and canceled rows again\n"
 	    "--retry-parked    finishes parked rows, which may pay twice\n"
+	    "--half-price      uses vendor batches, which may take a day\n"
 	    "--no-wait         only enqueues\n"
 	    "--real-money      without a service: KIND is a provider, and the "
 	    "key is\n                  in FAL_KEY, OPENAI_API_KEY, ... or "

@@ -8,7 +8,10 @@ libprovider_a_SOURCES = \
 	provider/desc.c \
 	provider/estimates.c \
 	provider/formula.c \
+	provider/carrier.c \
+	provider/carrier.h \
 	provider/find.c \
+	provider/lines.c \
 	provider/form.c \
 	provider/callback.c \
 	provider/callback.h \

@@ -5,6 +5,7 @@
 #define PAYONCE_PARTS_H
 
 #include "common/jtext.h"
+#include "provider/carrier.h"
 #include "provider/pricelist.h"
 #include "provider/provider.h"
 
@@ -305,6 +306,19 @@ struct answer_rules {
 	char			*thought_start, *thought_end;
 };
 
+/* What of batch { } has no place in the carrier's provider. */
+struct batch_rules {
+	struct carrier_limits	 limits;
+	struct call		 line;		/* its body alone */
+	struct selectors	 upload_to;
+	struct headers		 upload_to_headers;
+	struct templates	 remove;
+	struct selectors	 created, finished, total, faults;
+	struct predicates	 full, invalid;
+	struct selectors	 line_id, response, status, error;
+	struct predicates	 expired, canceled, free;
+};
+
 /* Lists are { v, count }, and numbers int64_t: keys.c fills them so. */
 struct provider {
 	char			*name;
@@ -335,6 +349,9 @@ struct provider {
 	bool			 has_form_brackets;
 	struct call		 variant;	/* of submit: urls, body */
 	struct predicates	 variant_when;
+	struct batch_rules	 batch;
+	struct provider		*carrier;	/* from batch { }, or NULL */
+	struct provider		*rows;		/* of a carrier, else NULL */
 	struct gateway_rules	 gateway;
 	struct sdk_rules	 sdk;
 	struct callback_rules	 callback;
@@ -424,6 +441,14 @@ bool	template_typed(const struct template *, struct scope *,
 int	body_compile(const char *, struct call *, const char **ret_why);
 bool	body_uses(const struct call *, enum place);
 int	body_expand(const char *clean, struct scope *, struct buf *out);
+
+/* ---- request.c, carrier.c ----------------------------------------------- */
+
+int	request_build(const struct provider *, const struct call *,
+	    const struct task_context *, struct request *ret, char **ret_error);
+/* The description of the carrier's provider; the caller frees it in any case. */
+int	carrier_describe(const struct provider *, const struct desc *,
+	    struct desc **ret);
 
 /* ---- find.c ------------------------------------------------------------- */
 

@@ -58,6 +58,7 @@ static void	check_cancel(struct compile *c);
 static void	check_cost(struct compile *c);
 static void	check_quote(struct compile *c);
 static void	check_callback(struct compile *);
+static void	check_batch(struct compile *);
 static void	check_upload(struct compile *c);
 static void	check_urls(struct compile *c, const char *key,
 		    const struct templates *list);
@@ -66,8 +67,9 @@ static bool	names_request(const struct call *call);
 static bool	urls_use(const struct templates *list, enum place place);
 static bool	headers_use(const struct headers *list, enum place place);
 
-int
-provider_compile(const struct desc *d, struct provider **ret,
+/* rows: the provider whose carrier this one is, or NULL. */
+static int
+compile_one(const struct desc *d, struct provider *rows, struct provider **ret,
     char **ret_error)
 {
 	struct compile c = { .desc = d };
@@ -88,7 +90,9 @@ provider_compile(const struct desc *d, struct provider **ret,
 		    "\"https://api.example\", found nothing");
 	if (c.rc == 0 && buf_left(&c.errors) == 0) {
 		add_usual(c.p);
+		c.p->rows = rows;
 		check_whole(&c);
+		c.p->rows = NULL;
 	}
 	rc = c.rc;
 	if (rc == 0 && buf_left(&c.errors) > 0) {
@@ -106,10 +110,29 @@ provider_compile(const struct desc *d, struct provider **ret,
 	return 0;
 }
 
-void
-provider_free(struct provider **pp)
+int
+provider_compile(const struct desc *d, struct provider **ret,
+    char **ret_error)
 {
-	struct provider *p = *pp;
+	struct provider *p = NULL;
+	struct desc *carrier = NULL;
+	int rc = compile_one(d, NULL, &p, ret_error);
+
+	if (rc == 0 && p->batch.line.body != NULL &&
+	    (rc = carrier_describe(p, d, &carrier)) == 0 &&
+	    (rc = compile_one(carrier, p, &p->carrier, ret_error)) == 0)
+		p->carrier->rows = p;
+	desc_free(&carrier);
+	if (rc < 0)
+		provider_free(&p);
+	else
+		*ret = p;
+	return rc;
+}
+
+static void
+free_one(struct provider *p)
+{
 	const struct value_type *type = NULL;
 	struct list list = { 0 };
 	char *place = NULL;
@@ -133,6 +156,15 @@ provider_free(struct provider **pp)
 	}
 	mem_free(p->name);
 	mem_free(p);
+}
+
+void
+provider_free(struct provider **pp)
+{
+	struct provider *p = provider_is_carrier(*pp) ? (*pp)->rows : *pp;
+
+	free_one(provider_carrier(p));
+	free_one(p);
 	*pp = NULL;
 }
 
@@ -327,10 +359,10 @@ fault(struct compile *c, const char *key, const char *fmt, ...)
 static void
 check_name(struct compile *c, const char *name)
 {
-	const char *names[256], *near = NULL;
+	const char *names[512], *near = NULL;
 	size_t i = 0;
 
-	for (i = 0; i < provider_keys_count && i < 256; i++) {
+	for (i = 0; i < provider_keys_count && i < 512; i++) {
 		names[i] = provider_keys[i].name;
 		if (strcmp(names[i], name) == 0)
 			return;
@@ -438,6 +470,7 @@ check_whole(struct compile *c)
 	check_quote(c);
 	check_upload(c);
 	check_callback(c);
+	check_batch(c);
 	check_urls(c, "submit.url", &p->submit.urls);
 	check_urls(c, "variant.url", &p->variant.urls);
 	check_urls(c, "poll.url", &p->poll.urls);
@@ -607,7 +640,8 @@ check_find(struct compile *c)
 
 	if (p->find.urls.count == 0)
 		return;
-	if (!submit_uses(p, PLACE_OWN) && p->find_rules.matches.count == 0)
+	if (!submit_uses(p, PLACE_OWN) && p->find_rules.matches.count == 0 &&
+	    p->rows == NULL)
 		fault(c, "find.url", "expected {own} somewhere in the submit, "
 		    "or find.match, found neither");
 	if (p->find_rules.matches.count > 0 && !find_uses(p, PLACE_OWN))
@@ -718,7 +752,8 @@ check_upload(struct compile *c)
 	if (p->upload_rules.address.count == 0)
 		fault(c, "upload.address", "expected a selector of what an "
 		    "input names the file by, found nothing");
-	if (p->upload_rules.put.count == 0 && !p->upload.is_form)
+	if (p->upload_rules.put.count == 0 && !p->upload.is_form &&
+	    p->rows == NULL)
 		fault(c, "upload.put", "expected a selector of the URL for the "
 		    "file, or form = yes with a field \"{file}\", found "
 		    "neither");
@@ -738,6 +773,23 @@ check_callback(struct compile *c)
 	    r->secret_member == NULL)))
 		fault(c, "callback.signature", "expected signed, and either "
 		    "keys and key, or secret_member");
+}
+
+static void
+check_batch(struct compile *c)
+{
+	const struct batch_rules *r = &c->p->batch;
+
+	if (r->line.body == NULL && desc_find(c->desc, "batch.url") == NULL)
+		return;
+	if (r->line.body == NULL || !body_uses(&r->line, PLACE_OWN) ||
+	    body_uses(&r->line, PLACE_KEY))
+		fault(c, "batch.line", "expected a row's line, with {own} and "
+		    "without {key}");
+	if (r->line_id.count == 0 || r->response.count == 0 ||
+	    desc_find(c->desc, "batch.results") == NULL)
+		fault(c, "batch.results", "expected URLs, and the selectors "
+		    "line_id and response");
 }
 
 /* Hosts that stand in the file itself must be allowed by it. */

@@ -31,6 +31,13 @@ static int	build_headers(const struct provider *, const struct call *,
 static int	build_call(const struct provider *, const struct call *,
 		    const struct task_context *, struct request *, char **);
 
+int
+request_build(const struct provider *p, const struct call *call,
+    const struct task_context *task, struct request *ret, char **ret_error)
+{
+	return build_call(p, call, task, ret, ret_error);
+}
+
 /* 1, 0 or an error. */
 static int
 is_variant(const struct provider *p, const struct task_context *task)

@@ -27,6 +27,8 @@ sql_functions = \
 	sql/functions/search.sql \
 	sql/functions/history.sql \
 	sql/functions/restore.sql \
+	sql/functions/carry.sql \
+	sql/functions/gather.sql \
 	sql/functions/purge.sql \
 	sql/functions/retain.sql \
 	sql/functions/limits.sql \

@@ -91,6 +91,9 @@ GRANT EXECUTE ON FUNCTION payonce.settings(), payonce.settings_for,
 GRANT EXECUTE ON FUNCTION payonce.expire_tasks, payonce.expire_content,
     payonce.purge_records, payonce.purge_deleted
     TO payonce_supervisor, payonce_operator;
+GRANT EXECUTE ON FUNCTION payonce.gather, payonce.with_rows, payonce.write_carriers
+    TO payonce_supervisor;
+GRANT EXECUTE ON FUNCTION payonce.batch_half_price TO payonce_app, payonce_operator;
 GRANT EXECUTE ON FUNCTION payonce.host_disk TO payonce_supervisor;
 GRANT EXECUTE ON FUNCTION payonce.tokens_of, payonce.response_file
     TO payonce_app, payonce_supervisor, payonce_operator, payonce_reader;

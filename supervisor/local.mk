@@ -24,6 +24,7 @@ libsupervisor_a_SOURCES = \
 	supervisor/pool/forkserver.h \
 	supervisor/pool/hold.c \
 	supervisor/pool/hold.h \
+	supervisor/pool/carrier.c \
 	supervisor/pool/kind.c \
 	supervisor/pool/kind.h \
 	supervisor/pool/limit.c \

@@ -54,6 +54,7 @@ job_read_body_input(struct job *j)
 int
 job_init(struct job *j, const struct msg_assign *a)
 {
+	size_t order_len = 0;
 	int rc = 0;
 
 	memset(j, 0, sizeof(*j));
@@ -71,7 +72,6 @@ job_init(struct job *j, const struct msg_assign *a)
 	j->mode = (enum assign_mode)a->mode;
 	j->lease_end.ns = (int64_t)a->deadline_ns;
 	if (mp_dup_opt(a->model, &j->model) < 0 ||
-	    mp_dup_opt(a->order, &j->order) < 0 ||
 	    mp_dup_opt(a->own_id, &j->own_id) < 0 ||
 	    mp_dup_opt(a->idem_key, &j->idem_key) < 0 ||
 	    mp_dup_opt(a->request_id, &j->request_id) < 0 ||
@@ -83,6 +83,8 @@ job_init(struct job *j, const struct msg_assign *a)
 	if (rc == 0 && (rc = mp_dup_opt(a->body, &j->body)) == 0)
 		rc = j->body != NULL ? job_read_body_input(j) :
 		    job_read_text(a->input, &j->input, &j->input_len);
+	if (rc == 0)
+		rc = job_read_text(a->order, &j->order, &order_len);
 	if (rc == 0)
 		rc = job_read_text(a->parents, &j->parents, &j->parents_len);
 	if (rc == 0)

@@ -26,6 +26,9 @@ libworker_a_SOURCES = \
 	worker/submit/deadman.c \
 	worker/submit/deadman.h \
 	worker/submit/find.c \
+	worker/submit/identify.c \
+	worker/submit/load.c \
+	worker/poll/unload.c \
 	worker/submit/prepare.c \
 	worker/submit/record.c \
 	worker/submit/record.h \

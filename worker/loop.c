@@ -19,6 +19,7 @@
 #include "common/err.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "provider/carrier.h"
 #include "common/process/exitcodes.h"
 #include "worker/fence/fence.h"
 #include "common/transfer/flush.h"
@@ -379,6 +380,9 @@ loop_take_provider(struct worker *w, struct mp_bytes bytes)
 		log_warnx("provider=%s cannot be compiled: %s",
 		    w->provider_name,
 		    error != NULL ? error : po_strerror(rc));
+	if (provider_carrier(w->provider) != NULL && w->provider_name != NULL &&
+	    strstr(w->provider_name, CARRIER_PROVIDER) != NULL)
+		w->provider = provider_carrier(w->provider);
 	mem_free(error);
 	desc_free(&desc);
 	return rc;

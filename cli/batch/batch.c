@@ -10,6 +10,7 @@
 #include "cli/batch/batch.h"
 #include "cli/instance/instance.h"
 #include "common/mem.h"
+#include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "common/report/progress.h"
 
@@ -163,11 +164,47 @@ refuse_unknown(const struct batch *b)
 	return EXIT_CODE_FAILED;
 }
 
+/* Also for a kind that has half_price itself. */
+static int
+read_half_price(struct batch *b, char wait[32])
+{
+	PGresult	*res = db_query(b->cli, "SELECT wait_s, is_default FROM "
+			    "payonce.batch_queue WHERE kind = $1 AND provider IS "
+			    "NOT NULL", 1, &b->kind);
+	const bool	 is_possible = PQntuples(res) > 0;
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	if (is_possible && (b->is_half_price || db_bool(res, 0, "is_default")))
+		(void)snprintf(wait, 32, "%lld hours",
+		    (long long)(db_i64(res, 0, "wait_s", 0) + 3599) / 3600);
+	PQclear(res);
+	if (is_possible || !b->is_half_price)
+		return 0;
+	cli_fail(b->cli, "leave out --half-price; it needs a provider file with "
+	    "a section batch { }, such as openai_chat, anthropic or gemini",
+	    "%s%s has no vendor batches", b->kind != NULL ? "the kind " : "a job",
+	    b->kind != NULL ? b->kind : "");
+	return EXIT_CODE_FAILED;
+}
+
+static void
+halve(struct quote *q)
+{
+	for (int i = 0; i < QUOTE_CURRENCIES && q->sums[i].amount[0]; i++) {
+		char	 half[sizeof(q->sums[i].amount)];
+
+		if (num_decimal_mul(q->sums[i].amount, "0.5", half,
+		    sizeof(half)) == 0)
+			memcpy(q->sums[i].amount, half, sizeof(half));
+	}
+}
+
 static int
 plan(struct batch *b, struct quote *q)
 {
 	FILE	*out = b->cli->is_json ? stderr : stdout;
-	char	 text[SUMMARY_MAX];
+	char	 text[SUMMARY_MAX], full[SUMMARY_MAX], wait[32] = "";
 
 	if (read_job(b, "SELECT max(id) FROM payonce.job WHERE dedupe_key = "
 	    "$1") != 0)
@@ -181,6 +218,11 @@ plan(struct batch *b, struct quote *q)
 		    "has ever served the kind %s", q->unknown_kind);
 		return EXIT_CODE_FAILED;
 	}
+	if (read_half_price(b, wait) != 0)
+		return EXIT_CODE_FAILED;
+	(void)quote_text(q, full);
+	if (wait[0] != '\0')
+		halve(q);
 	(void)fprintf(out, "rows    %zu, attached files: %zu\n", b->nrows,
 	    b->attachments.count);
 	if (b->limit > 0 && (size_t)b->limit < b->nrows)
@@ -192,6 +234,9 @@ plan(struct batch *b, struct quote *q)
 		term_wrap(b->cli, out, "first   ", "        ", b->first_input);
 	(void)fprintf(out, "to buy  %s\n", q->tasks > 0 ? quote_text(q, text) :
 	    "nothing new");
+	if (wait[0] != '\0' && q->tasks > 0)
+		(void)fprintf(out, "        in vendor batches, which may take %s\n"
+		    "        at full price: %s\n", wait, full);
 	(void)fflush(out);
 	return 0;
 }
@@ -217,8 +262,9 @@ end_job(struct batch *b, bool is_detached)
 	if (!is_detached && collect_begin(b) != 0)
 		return EXIT_CODE_FAILED;
 	return execute(b->cli, "SELECT payonce.batch_expect($1, $2, nullif($3, "
-	    "'')::json), payonce.batch_end($1)", 3, (const char *[]){ b->job,
-	    p->text != NULL ? "true" : "false", buf_text(&p->schema) });
+	    "'')::json), payonce.batch_end($1), payonce.batch_half_price($1, $4, "
+	    "$5)", 5, (const char *[]){ b->job, p->text != NULL ? "true" : "false",
+	    buf_text(&p->schema), b->kind, b->is_half_price ? "true" : "false" });
 }
 
 /* After an error the transaction is rolled back when the connection closes. */
@@ -333,6 +379,7 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		{ "template", &o.template, NULL }, { "files", &o.files, NULL },
 		{ "dedupe", &o.dedupe, NULL }, { "retry", NULL, &o.is_retry },
 		{ "retry-parked", NULL, &o.retries_parked },
+		{ "half-price", NULL, &b.is_half_price },
 		{ "no-wait", NULL, &o.is_detached },
 		{ "yes", NULL, &o.order.is_yes },
 		{ "dry-run", NULL, &o.order.is_dry },

@@ -63,6 +63,7 @@ struct batch {
 	const char		*ignored_columns;
 	const char		*redo[REPEATS_MAX + 1];	/* "a,b" each */
 	bool			 is_retry;
+	bool			 is_half_price;
 	bool			 redoes_misread;
 	int64_t			 limit;			/* 0: all rows */
 	struct buf		 template;		/* empty: none */

@@ -19,6 +19,7 @@
 #include "common/decode.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "provider/carrier.h"
 #include "common/num.h"
 #include "common/units.h"
 #include "provider/pricing.h"
@@ -154,6 +155,7 @@ conf_free(struct conf **cp)
 	for (i = 0; i < c->nproviders; i++) {
 		desc_free(&c->providers[i].desc);
 		provider_free(&c->providers[i].provider);
+		mem_free(c->providers[i].carrier);
 	}
 	mem_free(c->kinds);
 	mem_free(c->providers);
@@ -208,12 +210,27 @@ conf_find_kind(const struct conf *c, const char *name)
 const struct conf_provider *
 conf_find_provider(const struct conf *c, const char *name)
 {
+	const size_t len = strcspn(name, ".");
 	size_t i = 0;
 
 	for (i = 0; i < c->nproviders; i++)
-		if (strcmp(c->providers[i].desc->name, name) == 0)
-			return &c->providers[i];
+		if (strncmp(c->providers[i].desc->name, name, len) == 0 &&
+		    c->providers[i].desc->name[len] == '\0')
+			return name[len] == '\0' ? &c->providers[i] :
+			    strcmp(name + len, CARRIER_PROVIDER) == 0 ?
+			    c->providers[i].carrier : NULL;
 	return NULL;
+}
+
+const struct provider *
+conf_carrier(const struct conf *c, const struct conf_kind *k)
+{
+	const struct conf_provider *p = k != NULL && k->provider != NULL ?
+	    conf_find_provider(c, k->provider) : NULL;
+
+	return p != NULL && strlen(k->name) + strlen(CARRIER_KIND) <= 64 &&
+	    strlen(k->provider) + strlen(CARRIER_PROVIDER) <= 64 ?
+	    provider_carrier(p->provider) : NULL;
 }
 
 int
@@ -475,6 +492,11 @@ read_kind(struct parse *p, cfg_t *sec, const struct conf *conf,
 		    "expected exactly one of provider and command, found %s",
 		    name, k->provider != NULL ? "both" : "neither");
 	check_provider(p, sec, conf, k);
+	k->is_half_price = read_yes(p, sec, "half_price", false);
+	if (k->is_half_price && conf_carrier(conf, k) == NULL)
+		problem_add(p->problems, p->path, k->line, "kind %s: half_price: "
+		    "expected a provider with a section batch { }, and a name of "
+		    "at most 51 characters", name);
 }
 
 /*
@@ -740,7 +762,8 @@ check_provider(struct parse *p, cfg_t *sec, const struct conf *conf,
 	const char *near = NULL;
 
 	if (k->provider == NULL ||
-	    conf_find_provider(conf, k->provider) != NULL)
+	    (strchr(k->provider, '.') == NULL &&
+	    conf_find_provider(conf, k->provider) != NULL))
 		return;
 	near = providers_nearest(conf, k->provider);
 	problem_add(p->problems, p->path, parse_line(p,

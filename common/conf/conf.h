@@ -33,6 +33,7 @@ struct conf_kind {
 	int	  breaker;		/* 3 */
 	int	  breaker_cooldown_s;	/* -1: adaptive; 0: no probes */
 	bool	  probes_queue;		/* a queued task may be the probe */
+	bool	  is_half_price;	/* its tasks go in vendor batches */
 	int	  max_requeues;		/* 3 */
 	char	 *estimate;		/* decimal text per task, or NULL */
 	char	 *currency;		/* "USD" */
@@ -67,6 +68,7 @@ struct conf_budget {
 struct conf_provider {
 	struct desc	*desc;		/* overrides and like are merged */
 	struct provider	*provider;	/* compiled */
+	struct conf_provider *carrier;	/* NAME.batch, borrowing both; or NULL */
 };
 
 /* Where they listen unless somebody says more. */
@@ -201,5 +203,9 @@ const struct conf_client *conf_find_client(const struct conf *, const char *);
 /* Makes a client without a customer its own; 0 or PO_ENOMEM. */
 int	 conf_bind_client(struct conf *, const char *name);
 bool	 conf_client_allows(const struct conf_client *, const char *kind);
+
+/* The provider of a kind's vendor batches; NULL if it can have none. */
+const struct provider	*conf_carrier(const struct conf *,
+			    const struct conf_kind *);
 
 #endif

@@ -84,6 +84,7 @@ static cfg_opt_t kind_keys[] = {
 	KEY_ONE("breaker_cooldown"), KEY_ONE("breaker_probe_queued"),
 	KEY_ONE("max_requeues"), KEY_ONE("estimate"), KEY_ONE("currency"),
 	KEY_ONE("concurrency_total"), KEY_ONE("rate"), KEY_LIST("events"),
+	KEY_ONE("half_price"),
 	{ .name = "unknown", .type = CFGT_SEC, .flags = CFGF_NODEFAULT,
 	    .subopts = unknown_keys },
 	KEYS_END

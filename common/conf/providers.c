@@ -14,6 +14,7 @@
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "provider/carrier.h"
 #include "provider/pricing.h"
 #include "common/text.h"
 
@@ -309,6 +310,7 @@ copy_like(struct parse *main, const struct conf *conf, struct desc *d)
 			item = &from->desc->items[i];
 			if (desc_find(d, item->key) == NULL &&
 			    strcmp(item->key, "key") != 0 &&
+			    strncmp(item->key, "batch.", 6) != 0 &&
 			    strncmp(item->key, "sdk.", 4) != 0 && desc_set(d,
 			    item->key, (const char *const *)item->values,
 			    item->nvalues, item->file, item->line) < 0)
@@ -339,6 +341,13 @@ compile_all(struct parse *main, struct conf *conf)
 		else if (rc < 0)
 			problem_add_text(main->problems, error);
 		mem_free(error);
+		if (provider_carrier(cp->provider) == NULL)
+			continue;
+		if ((cp->carrier = mem_alloc(sizeof(*cp))) == NULL)
+			main->problems->rc = PO_ENOMEM;
+		else
+			*cp->carrier = (struct conf_provider){ cp->desc,
+			    provider_carrier(cp->provider), NULL };
 	}
 }
 

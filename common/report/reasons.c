@@ -22,6 +22,15 @@ static const struct reason reasons[] = {
 	{ NULL, "host_waived", "A host that was lost with its receipts may "
 	    "have sent it before the database forgot: it may have been billed "
 	    "or not." },
+	{ NULL, "batch_parked", "The outcome of its vendor batch is unknown; "
+	    "one resolve of that task decides all its rows." },
+	{ NULL, "lines_missing", "The vendor batch has ended, and some of its "
+	    "rows have no line, two lines or an unclear one in its results." },
+	{ NULL, "batch_expired", "Its vendor batch expired before it ran." },
+	{ NULL, "batch_full", "The vendor's queue had no room for its batch." },
+	{ NULL, "batch_invalid", "The vendor refused its batch for another "
+	    "row." },
+	{ NULL, "batch_unsent", "Its vendor batch was not sent." },
 	{ NULL, "receipt_superseded", "A receipt came for an attempt that a "
 	    "person or a later attempt had replaced; what it cost is "
 	    "counted." },

@@ -91,6 +91,8 @@ tasks_what(const PGresult *res, int row)
 		    ", at ", words != NULL ? words : db_text(res, row,
 		    "due_text"));
 	}
+	if (is_pending && strcmp(files, "vendor batch") == 0)
+		return mem_strdup("for a vendor batch");
 	if (is_pending && files[0] != '\0')
 		return mem_printf("for files on %s", files);
 	if (db_text(res, row, "cancel_requested_at") != NULL &&

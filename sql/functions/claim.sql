@@ -346,14 +346,16 @@ AS $$
 DECLARE
 	v_floor	bigint := payonce.fence(p_owner, p_incarnation, p_beacon);
 	v_host	text := payonce.host_of(p_owner);
-	v_is_shared boolean := EXISTS (SELECT FROM payonce.kind k
-	    WHERE k.kind = ANY (p_kinds)
-	      AND num_nonnulls(k.total, k.per_minute) > 0);
+	v_is_shared boolean;
+	v_diverts boolean;
 	v_ids	bigint[];
 BEGIN
 	IF v_floor IS NULL THEN
 		RETURN;
 	END IF;
+	SELECT bool_or(num_nonnulls(k.total, k.per_minute) > 0),
+	    bool_or(k.has_half_price) INTO v_is_shared, v_diverts
+	  FROM payonce.kind k WHERE k.kind = ANY (p_kinds);
 	IF v_is_shared THEN
 		p_limits := payonce.shared_limits(p_kinds, p_limits);
 	END IF;
@@ -401,6 +403,9 @@ BEGIN
 			   AND NOT payonce.is_barred(t, v_floor)
 			   AND t.files_host IN ('', v_host)
 			   FOR NO KEY UPDATE OF t SKIP LOCKED);
+	END IF;
+	IF v_diverts THEN
+		v_ids := payonce.divert(v_ids);
 	END IF;
 	IF v_is_shared THEN
 		PERFORM payonce.count_rate(v_ids);

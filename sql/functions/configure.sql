@@ -57,6 +57,7 @@ BEGIN
 	  FROM jsonb_each(p_conf->'kinds') e
 	 WHERE k.kind = e.key AND e.value ? 'models';
 
+	PERFORM payonce.configure_batches(p_conf->'kinds');
 	PERFORM payonce.lock_budgets();
 	INSERT INTO payonce.provider_chat AS c
 	SELECT e.key, e.value FROM jsonb_each(p_conf->'chat') e

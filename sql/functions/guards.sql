@@ -12,7 +12,8 @@ BEGIN
 	    WHEN 'RUNNING' THEN NEW.status IN ('PENDING', 'SUBMITTED',
 		'SUCCEEDED', 'FAILED', 'CANCELED', 'OUTCOME_UNKNOWN')
 	    WHEN 'SUBMITTED' THEN NEW.status IN ('SUCCEEDED', 'FAILED',
-		'CANCELED', 'OUTCOME_UNKNOWN')
+		'CANCELED', 'OUTCOME_UNKNOWN') OR (NEW.status = 'PENDING'
+		AND OLD.lease_owner IS NOT DISTINCT FROM 'vendor batch')
 	    WHEN 'OUTCOME_UNKNOWN' THEN NEW.status IN ('SUBMITTED', 'PENDING',
 		'WAITING', 'FAILED', 'SUCCEEDED')
 	    ELSE false
@@ -23,7 +24,7 @@ BEGIN
 	END IF;
 	IF OLD.status = 'OUTCOME_UNKNOWN' AND coalesce(
 	    current_setting('payonce.evidence', true), '')
-	    NOT IN ('resolve', 'receipt') THEN
+	    NOT IN ('resolve', 'receipt', 'carrier') THEN
 		RAISE EXCEPTION 'payonce: task % is parked; only a person '
 		    '(payonce.resolve) or a receipt moves it', OLD.id
 		    USING ERRCODE = 'check_violation';

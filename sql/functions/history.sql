@@ -336,6 +336,7 @@ BEGIN
 	   FROM (SELECT max(a.id) AS id FROM unnest(p_ids) AS a(id)) m,
 		payonce.generation_task_id_seq s
 	  WHERE m.id > s.last_value;
+	PERFORM payonce.detach_rows(p_host, p_ids, p_attempts, p_classes, p_created);
 
 	WITH last AS MATERIALIZED (
 		SELECT DISTINCT ON (a.id) a.id, a.attempt, a.class, a.created

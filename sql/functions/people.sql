@@ -133,6 +133,10 @@ BEGIN
 		    HINT = 'start payonced there; if that host is gone for '
 			'good, --force (in SQL: force => true) pays again';
 	END IF;
+	IF v_to = 'SUBMITTED' AND v.reason = 'batch_parked' THEN
+		RAISE EXCEPTION 'payonce: task % cannot be adopted alone', v.id
+		    USING ERRCODE = 'object_not_in_prerequisite_state', HINT = v.detail;
+	END IF;
 	v_request_id := coalesce(nullif(resolve.request_id, ''),
 	    v.remote_request_id);
 	-- a saved answer is read again, by the provider's file as it is now

@@ -72,7 +72,8 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.task_requeue_guard() RETURNS trigger
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-	IF payonce.lacks_input(NEW.id) THEN
+	IF payonce.lacks_input(NEW.id) AND current_setting('payonce.is_detaching',
+	    true) IS DISTINCT FROM 'on' THEN
 		NEW.status := 'FAILED';
 		NEW.reason = 'order_lost';
 		NEW.detail := NULL;
@@ -341,6 +342,10 @@ BEGIN
 	    v_ids, p_attempts, v_classes, p_request_ids, p_poll_urls,
 	    p_result_urls, p_cancel_urls, v_results, p_costs, p_currencies,
 	    p_reasons, p_details, p_poll_deadline_s, v_created, p_tokens) v;
+	PERFORM payonce.restore_rows(p_host, a.id, a.us, a.json::jsonb)
+	   FROM unnest(v_ids, v_created, v_classes, p_orders) AS a(id, us, class, json)
+	  WHERE a.class IN ('submitted', 'sent') AND CASE WHEN a.json LIKE '%"rows"%'
+		THEN a.json::jsonb ? 'rows' END;
 	RETURN QUERY
 	SELECT p_ids[a.n], v.attempt,
 	    -- Such a task was purged, or it bought nothing.

@@ -60,7 +60,20 @@ SELECT *, bool_or(rank = 0) OVER () AS is_held
 	SELECT 7, count(*), 'another attempt',
 	       'the last attempt got: ' || min(coalesce(detail, reason))
 	  FROM t
-	 WHERE status <> 'PENDING' OR (NOT due AND reason LIKE 'http%')) w
+	 WHERE status <> 'PENDING' OR (NOT due AND reason LIKE 'http%')
+	UNION ALL
+	SELECT CASE WHEN bool_or(h.until_at IS NULL AND h.reason <> 'breaker')
+		    THEN 0 ELSE 8 END, sum(cardinality(b.tasks)),
+	       count(*) || ' vendor batch' || CASE count(*) WHEN 1 THEN '' ELSE 'es' END,
+	       coalesce(min('kind ' || h.kind || ' is held: ' || coalesce(h.detail, h.reason)),
+		(array_agg('vendor batch #' || c.id || ': ' || coalesce(c.progress_note,
+		CASE WHEN c.status = 'SUBMITTED' THEN 'accepted'
+		     WHEN c.submit_started_at IS NOT NULL THEN 'being sent, or looked up'
+		     ELSE coalesce(c.detail, 'being sent') END) ORDER BY c.id))[1])
+	  FROM payonce.vendor_batch b
+	  JOIN payonce.generation_task c ON c.id = b.carrier
+	  LEFT JOIN payonce.kind_hold h ON h.kind = c.kind AND c.status = 'PENDING'
+	 WHERE b.job_id = $1 AND b.is_open AND c.status IN ('PENDING', 'RUNNING', 'SUBMITTED')) w
  WHERE n > 0
  ORDER BY rank
  LIMIT 1

@@ -247,6 +247,9 @@ build_write(struct super *super, const struct db_batch *batch,
 	TAILQ_FOREACH(t, &batch->tasks, op_link) {
 		begin_change(&c, db_op_name(t->op), t);
 		put_report(&c, super, t);
+		put_true(&c, "is_carrier", t->kind->rows != NULL);
+		if (t->kind->rows != NULL)
+			ret->sql = "select * from payonce.write_carriers($1, $2)";
 		end_change(&c);
 	}
 	if (c.err == 0)

@@ -81,14 +81,26 @@ room_of(struct super *super, const struct kind *k, bool is_expired)
 	return room < submit ? room : submit;
 }
 
+#define CLAIM(function)	"payonce." function "($1, $2, $3, $4, $5, $6, $7, $8, $9)"
+#define WITH_ROWS(call)	"select w.* from " call " c, payonce.with_rows(c) w"
+
+static const char *
+claim_sql(struct super *super, bool is_late)
+{
+	const struct kind *k = NULL;
+
+	TAILQ_FOREACH(k, &super->kinds, link)
+		if (k->rows != NULL && room_of(super, k, is_late) > 0)
+			return is_late ? WITH_ROWS(CLAIM("take_over_tasks")) :
+			    WITH_ROWS(CLAIM("claim_tasks"));
+	return is_late ? "select * from " CLAIM("take_over_tasks") :
+	    "select * from " CLAIM("claim_tasks");
+}
+
 static struct db_call *
 claim_build(struct super *super, bool is_late)
 {
-	struct db_call *c = db_call_new("claim", is_late ?
-	    "select * from payonce.take_over_tasks($1, $2, $3, $4, $5, $6, $7, "
-	    "$8, $9)" :
-	    "select * from payonce.claim_tasks($1, $2, $3, $4, $5, $6, $7, $8, "
-	    "$9)");
+	struct db_call *c = db_call_new("claim", claim_sql(super, is_late));
 	enum { KINDS, PROVIDERS, MODELS, LIMITS, HEADS, ARRAYS };
 	struct array a[ARRAYS];
 	struct kind *k = NULL;

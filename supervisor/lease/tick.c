@@ -72,7 +72,7 @@ tick_note_claim(struct super *super, int count)
 static int64_t
 take_kind(struct super *super, const PGresult *res, int i)
 {
-	enum { KIND, NEXT_MS, IS_LATE, IS_DUE, HEAD, IS_CHECK };
+	enum { KIND, NEXT_MS, IS_LATE, IS_DUE, HEAD, IS_CHECK, HAS_CARRIERS };
 	struct kind *k = kind_find(super, PQgetvalue(res, i, KIND));
 	int64_t ms = INT64_MAX;
 
@@ -81,6 +81,8 @@ take_kind(struct super *super, const PGresult *res, int i)
 	if (PQgetvalue(res, i, IS_CHECK)[0] == 't' &&
 	    super->state == SUPER_READY)
 		hold_check_start(super, k, reports_take);
+	if (PQgetvalue(res, i, HAS_CARRIERS)[0] == 't')
+		carrier_serve(super, k);
 	if (PQgetvalue(res, i, IS_LATE)[0] == 't')
 		claim_want(super, NULL, true);
 	if (PQgetvalue(res, i, IS_DUE)[0] == 't') {
@@ -186,8 +188,8 @@ tick_run(struct super *super)
 		wake_within(super, mono_diff_ms(super->tick.next, now));
 		return;
 	}
-	c = db_call_new("tick", "select t.*, payonce.take_check(t.kind) "
-	    "from payonce.tick($1, $2, $3, $4) t");
+	c = db_call_new("tick", "select t.*, payonce.take_check(t.kind), "
+	    "payonce.gather($1, t.kind) from payonce.tick($1, $2, $3, $4) t");
 	array_init(&kinds, (size_t)1 << 20);
 	array_init(&news, (size_t)1 << 20);
 	TAILQ_FOREACH(k, &super->kinds, link) {

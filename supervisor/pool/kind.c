@@ -26,7 +26,7 @@ kind_find(struct super *super, const char *name)
 	return NULL;
 }
 
-static int
+int
 kind_add(struct super *super, const char *name)
 {
 	struct kind *k = mem_alloc(sizeof(*k));
@@ -58,6 +58,8 @@ kind_update(struct super *super)
 		return err;
 	TAILQ_FOREACH(k, &super->kinds, link) {
 		k->conf = conf_find_kind(super->conf, k->name);
+		if (k->rows != NULL)
+			carrier_update(super, k);
 		k->has_more = true;
 		mem_free(k->key);
 		k->key = k->conf != NULL && k->conf->provider != NULL ?

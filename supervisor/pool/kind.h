@@ -24,6 +24,9 @@ struct kind {
 	TAILQ_ENTRY(kind)	 link;
 	char			*name;
 	const struct conf_kind	*conf;		/* NULL: no longer configured */
+	struct kind		*rows;		/* of carriers; else NULL */
+	struct conf_kind	 carrier_conf;	/* their conf */
+	char			 carrier_provider[72];
 	struct brake		 brake;
 	char			*key;		/* its path, or NULL */
 	uint64_t		 turn;		/* of its last submission */
@@ -65,7 +68,12 @@ struct pool {
 	bool			 is_warned;	/* provider is not defined */
 };
 
+/* carrier.c */
+void	 carrier_serve(struct super *, struct kind *rows);
+void	 carrier_update(struct super *, struct kind *);
+
 /* kind.c */
+int	 kind_add(struct super *, const char *name);
 int	 kind_update(struct super *);	/* from super->conf */
 struct kind	*kind_find(struct super *, const char *name);
 unsigned int	 kind_limit(const struct kind *);	/* concurrency */

@@ -140,7 +140,8 @@ pack_text(const struct task *t, const char *name, const char *text,
 	const char *state_dir = t->child->super->conf->state_dir;
 	char *dir = NULL;
 
-	if (text == NULL || strlen(text) <= LIM_INLINE)
+	if (text == NULL ||
+	    strlen(text) <= (text == t->order ? LIM_ORDER : LIM_INLINE))
 		return mp_str(text);
 	dir = mem_printf("%s/artifacts", state_dir);
 	if (dir != NULL)
@@ -158,7 +159,7 @@ child_send_assign(struct task *t)
 {
 	struct child *c = t->child;
 	struct msg_assign m = { .task = (uint64_t)t->id };
-	char *paths[4] = { NULL };
+	char *paths[5] = { NULL };
 	size_t i = 0;
 
 	if (!can_hear(c))
@@ -180,7 +181,8 @@ child_send_assign(struct task *t)
 	    t->read_at));
 	m.early_ms = (uint64_t)t->early_ms;
 	m.late_ms = (uint64_t)t->late_ms;
-	m.order = mp_str(t->order);
+	if (t->mode != ASSIGN_POLL && t->mode != ASSIGN_FETCH)
+		m.order = pack_text(t, "order", t->order, &paths[4]);
 	m.is_budgeted = t->is_budgeted;
 	m.created_us = t->created_us;
 	m.marked_us = t->marked_us;

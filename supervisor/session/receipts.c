@@ -22,6 +22,7 @@
 #include "common/num.h"
 #include "common/receipt/receipt.h"
 #include "common/statedir/recording.h"
+#include "provider/carrier.h"
 #include "supervisor/supervisor.h"
 
 #define RETRY_MS	1000
@@ -76,6 +77,18 @@ is_refused(const struct receipts *r, int64_t task, int64_t attempt)
 	return task == r->refused_task && attempt == r->refused_attempt;
 }
 
+static int64_t
+deadline_s_of(const struct conf *conf, const struct receipt_facts *f)
+{
+	const struct conf_provider *p = f->provider != NULL ?
+	    conf_find_provider(conf, f->provider) : NULL;
+
+	if (p != NULL && provider_is_carrier(p->provider))
+		return carrier_deadline_s(p->provider);
+	return conf_poll_deadline_s(f->kind != NULL ?
+	    conf_find_kind(conf, f->kind) : NULL);
+}
+
 static void
 put_facts(struct receipts *r, const struct receipt_facts *f, const char *class)
 {
@@ -92,8 +105,7 @@ put_facts(struct receipts *r, const struct receipt_facts *f, const char *class)
 		array_put_text(col++, is_bare ? NULL : exact[i]);
 	put_words(col++, is_bare ? NULL : f->reason);
 	put_words(col++, is_bare ? NULL : f->detail);
-	array_put_i64(col++, conf_poll_deadline_s(f->kind != NULL ?
-	    conf_find_kind(r->super->conf, f->kind) : NULL));
+	array_put_i64(col++, deadline_s_of(r->super->conf, f));
 	array_put_i64(col++, f->created_us);
 	array_put_i64(col++, f->token);
 	array_put_text(col++, is_bare ? NULL : f->order);
@@ -181,6 +193,7 @@ gather(struct receipts *r)
 			r->task = f.task;
 			r->attempt = f.attempt;
 			nbytes += f.result != NULL ? strlen(f.result) : 0;
+			nbytes += f.order != NULL ? strlen(f.order) : 0;
 		}
 		receipt_facts_done(&f);
 	}

@@ -9,6 +9,7 @@
 
 #include "common/err.h"
 #include "common/log.h"
+#include "provider/carrier.h"
 #include "provider/chat.h"
 #include "provider/pricing.h"
 #include "common/text.h"
@@ -149,6 +150,19 @@ put_models(struct buf *out, const struct conf_kind *k)
 	return err == 0 ? buf_putc(out, ']') : err;
 }
 
+static int
+put_batch(struct buf *out, const struct conf *conf, const struct conf_kind *k)
+{
+	const struct provider *p = conf_carrier(conf, k);
+	const struct carrier_limits *l = p != NULL ? carrier_limits(p) : NULL;
+
+	return l == NULL ? buf_puts(out, ",\"batch\":{}") : buf_printf(out,
+	    ",\"batch\":{\"is_default\":%s,\"max_rows\":%d,\"max_bytes\":%d,"
+	    "\"max_open\":%d,\"gather_s\":%d,\"wait_s\":%d}",
+	    k->is_half_price ? "true" : "false", (int)l->rows, (int)l->bytes,
+	    (int)l->open, (int)(l->gather_ms / 1000), (int)(l->wait_ms / 1000));
+}
+
 /* {"total":40} with what is set: 0 and NULL say that it is not. */
 static int
 put_kind(struct buf *out, const struct conf *conf, const struct conf_kind *k)
@@ -181,6 +195,8 @@ put_kind(struct buf *out, const struct conf *conf, const struct conf_kind *k)
 		    k->probes_queue ? "true" : "false");
 	if (err == 0)
 		err = put_models(out, k);
+	if (err == 0)
+		err = put_batch(out, conf, k);
 	return err == 0 ? put_members(out, members, sizeof(members) /
 	    sizeof(members[0])) : err;
 }

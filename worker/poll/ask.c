@@ -21,6 +21,7 @@
 #include "common/process/exitcodes.h"
 #include "common/process/inject.h"
 #include "common/transfer/result.h"
+#include "provider/carrier.h"
 
 #define POLL_GRACE_MS	60000
 #define CANCEL_TRIES	5
@@ -45,8 +46,6 @@ static void	poll_note(struct poll_task *, const char *fmt, ...)
 static void	poll_act_done(struct poll_task *, struct body *,
 		    struct poll_verdict *);
 static void	poll_end(struct poll_task *, const struct poll_verdict *);
-static void	poll_missed(struct poll_task *, const char *why,
-		    int64_t retry_ms);
 static void	poll_save(struct poll_task *, struct body *,
 		    struct poll_verdict *);
 static void	poll_reminted(struct poll_task *, struct poll_verdict *);
@@ -142,6 +141,10 @@ poll_keep_cost(struct poll_task *t, struct poll_verdict *v)
 void
 poll_saved(struct poll_task *t)
 {
+	if (t->unload != NULL) {
+		unload_next(t);
+		return;
+	}
 	if (t->final->class != POLL_DONE) {
 		poll_set_state(t, POLL_STATE_REPORTED);
 		report_unknown(t->p->w, &t->job, t->final->reason != NULL ?
@@ -253,6 +256,9 @@ poll_on_answer(struct http_call *c, void *arg)
 		job_check_bill(&v.cost, &v.currency);
 		if (v.estimate.amount[0] != '\0')
 			t->job.estimate = v.estimate;
+		if (v.class == POLL_PENDING && t->want == POLL_WANT_STATUS &&
+		    provider_is_carrier(p->w->provider))
+			unload_note_progress(t, c);
 		poll_act(t, &c->body, &v);
 	} else
 		poll_missed(t, c->code != CURLE_OK ?
@@ -425,7 +431,9 @@ poll_act_done(struct poll_task *t, struct body *body, struct poll_verdict *v)
 	const int64_t within = provider_fetch_within_ms(t->p->w->provider);
 
 	poll_keep_cost(t, v);
-	if (t->want == POLL_WANT_STATUS &&
+	if (provider_is_carrier(t->p->w->provider))
+		unload_begin(t, body);
+	else if (t->want == POLL_WANT_STATUS &&
 	    provider_has_result_fetch(t->p->w->provider)) {
 		if (within >= 0 && !mono_is_set(t->urgent_at))
 			t->urgent_at = mono_add_ms(mono_now(), within);
@@ -473,7 +481,7 @@ poll_end(struct poll_task *t, const struct poll_verdict *v)
 		report_unknown(w, &t->job, "gone", v->error, false);
 }
 
-static void
+void
 poll_missed(struct poll_task *t, const char *why, int64_t retry_ms)
 {
 	if (t->want == POLL_WANT_CANCEL) {

@@ -190,6 +190,7 @@ poll_drop(struct poll_task *t)
 		mem_free(t->call);
 	}
 	stream_close(t);
+	unload_free(t);
 	fetch_free(&t->fetch);
 	if (t->final != NULL) {
 		poll_verdict_done(t->final);

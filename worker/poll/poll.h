@@ -47,6 +47,7 @@ enum poll_want {
 };
 
 struct poll_stream;
+struct unload;
 
 struct poll_task {
 	struct job		 job;
@@ -75,6 +76,7 @@ struct poll_task {
 	struct poll_stream	*stream;	/* NULL: none is open */
 	struct poll_verdict	*final;		/* from DONE on; else NULL */
 	struct fetch		*fetch;		/* from SAVED on */
+	struct unload		*unload;	/* of a vendor batch that ended */
 	char			*answer;	/* for {poll:/pointer} */
 	char			*cost;		/* of the status answer */
 	char			*currency;
@@ -135,6 +137,15 @@ void	poll_saved(struct poll_task *);
 void	poll_fetch(struct poll_task *);
 /* poll_progress() reports how far it is, where that is news; -1: not known. */
 void	poll_progress(struct poll_task *, int permille);
+
+void	poll_missed(struct poll_task *, const char *why, int64_t retry_ms);
+
+/* unload.c */
+void	unload_note_progress(struct poll_task *, const struct http_call *);
+void	unload_begin(struct poll_task *, struct body *last_poll);
+/* Goes on when the database has the last part. */
+void	unload_next(struct poll_task *);
+void	unload_free(struct poll_task *);
 
 /* stream.c */
 /* stream_open() does nothing where the provider has no stream to offer. */

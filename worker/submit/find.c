@@ -16,6 +16,7 @@
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "provider/carrier.h"
 
 #define FIND_TRIES	3u
 #define FIND_RETRY_MS	1000	/* doubled each time */
@@ -72,7 +73,11 @@ submit_on_found(struct http_call *c, void *arg)
 	submit_verdict_done(&s->verdict);
 	memset(&s->verdict, 0, sizeof(s->verdict));
 	job_context(&s->job, s->w, &ctx);
-	if (c->code == CURLE_OK && c->status == 404) {
+	if (carrier_is_unlabeled(s->w->provider)) {
+		if (c->code == CURLE_OK && c->status / 100 == 2 &&
+		    submit_identify(s) == 0)
+			return;
+	} else if (c->code == CURLE_OK && c->status == 404) {
 		find_pages_done(&s->pages);
 		rc = 0;
 	} else if (c->code == CURLE_OK && c->status / 100 == 2 &&

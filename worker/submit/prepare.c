@@ -12,22 +12,14 @@
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "provider/carrier.h"
 #include "worker/file/input.h"
 
-typedef int	free_builder(const struct provider *,
-		    const struct task_context *, struct request *, char **);
-
-static void	submit_ask_free(struct submit *, free_builder *,
-		    void (*on_done)(struct http_call *, void *));
 static void	submit_on_upload(struct http_call *, void *);
 static void	submit_put(struct submit *, const char *url);
 static void	submit_on_put(struct http_call *, void *);
 static void	submit_uploaded(struct submit *);
 static void	submit_on_quote(struct http_call *, void *);
-static void	submit_ask(struct submit *, struct request *,
-		    void (*on_done)(struct http_call *, void *));
-static void	submit_unprepared(struct submit *,
-		    const struct submit_verdict *, const char *reason);
 
 static int
 submit_bound(struct submit *s)
@@ -48,6 +40,10 @@ submit_prepare(struct submit *s)
 	int rc = 0;
 
 	submit_set_state(s, SUBMIT_STATE_PREPARING);
+	if (provider_is_carrier(p)) {
+		submit_load(s);
+		return;
+	}
 	if (is_first && provider_has_upload(p))
 		rc = input_next_upload(s->w, &s->job, &s->upload,
 		    &s->upload_mark, &error);
@@ -194,7 +190,7 @@ submit_on_quote(struct http_call *c, void *arg)
 /* ---- what these requests share ----------------------------------------- */
 
 /* A request that is made of the provider's file and the task alone. */
-static void
+void
 submit_ask_free(struct submit *s, free_builder *build,
     void (*on_done)(struct http_call *, void *))
 {
@@ -216,7 +212,7 @@ submit_ask_free(struct submit *s, free_builder *build,
 }
 
 /* Sends a request that costs nothing, and takes it over. */
-static void
+void
 submit_ask(struct submit *s, struct request *request,
     void (*on_done)(struct http_call *, void *))
 {
@@ -231,7 +227,7 @@ submit_ask(struct submit *s, struct request *request,
 }
 
 /* The last one did not bring what it was for. */
-static void
+void
 submit_unprepared(struct submit *s, const struct submit_verdict *v,
     const char *reason)
 {

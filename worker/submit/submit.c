@@ -145,6 +145,8 @@ submit_end(struct submit *s, bool is_stored)
 	fetch_free(&s->fetch);
 	record_free(s);
 	find_pages_done(&s->pages);
+	buf_done(&s->candidates);
+	buf_done(&s->first_line);
 	if (s->receipt != NULL && is_stored)
 		receipt_keep(&s->receipt, &s->spare);
 	receipt_close(&s->receipt, false);

@@ -72,6 +72,9 @@ struct submit {
 	struct bound		 bound;
 	struct submit_verdict	 verdict;
 	struct find_pages	 pages;		/* of the look-up */
+	struct buf		 candidates;	/* identify.c: ids of batches */
+	struct buf		 first_line;	/* of one's results */
+	bool			 has_open;	/* another may yet be ours */
 	struct poll_verdict	 final;		/* sync: result and artifacts */
 	struct fetch		*fetch;		/* sync: from FETCHING on */
 	struct event		*ev_retry;	/* whatever is tried again */
@@ -92,6 +95,23 @@ int	submit_need_http(struct submit *);
 
 void	submit_prepare(struct submit *);
 void	submit_upload_done(struct submit *);
+typedef int	free_builder(const struct provider *,
+		    const struct task_context *, struct request *, char **);
+/* These two send a request that costs nothing. */
+void	submit_ask_free(struct submit *, free_builder *,
+	    void (*on_done)(struct http_call *, void *));
+void	submit_ask(struct submit *, struct request *,
+	    void (*on_done)(struct http_call *, void *));
+void	submit_unprepared(struct submit *, const struct submit_verdict *,
+	    const char *reason);
+
+/* load.c */
+
+void	submit_load(struct submit *);
+
+/* identify.c: goes on from the list in call, unless it returns an error */
+
+int	submit_identify(struct submit *);
 
 /* send.c */
 

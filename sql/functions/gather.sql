@@ -1,0 +1,341 @@
+-- gather.sql - which tasks are bought at half price, and in which vendor batch.
+--
+-- A carrier has the kind KIND-vendor-batch and the provider PROVIDER.batch, which
+-- supervisors of earlier releases neither serve nor claim.
+
+-- p_kinds is "kinds" of configure().  A host of an earlier release sends no "batch".
+CREATE OR REPLACE FUNCTION payonce.configure_batches(p_kinds jsonb) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	INSERT INTO payonce.batch_queue AS q (kind, provider, is_default, max_rows,
+	    max_bytes, max_open, gather_s, wait_s)
+	SELECT e.key, e.value->>'provider', r.* FROM jsonb_each(p_kinds) e,
+	       jsonb_to_record(e.value->'batch') AS r(is_default boolean, max_rows int,
+		max_bytes bigint, max_open int, gather_s int, wait_s int)
+	 WHERE r.max_rows IS NOT NULL ORDER BY e.key
+	ON CONFLICT (kind) DO UPDATE SET provider = EXCLUDED.provider,
+	    is_default = EXCLUDED.is_default, max_rows = EXCLUDED.max_rows,
+	    max_bytes = EXCLUDED.max_bytes, max_open = EXCLUDED.max_open,
+	    gather_s = EXCLUDED.gather_s, wait_s = EXCLUDED.wait_s;
+	UPDATE payonce.batch_queue q SET provider = NULL, is_default = false
+	 WHERE p_kinds->q.kind->'batch' = '{}';
+	UPDATE payonce.kind k SET has_half_price = true FROM payonce.batch_queue q
+	 WHERE q.kind = k.kind AND q.is_default AND k.has_half_price IS NULL;
+	UPDATE payonce.generation_task t SET files_host = ''
+	 WHERE t.id = ANY (ARRAY(SELECT w.id FROM payonce.kind k
+		JOIN payonce.generation_task w ON w.kind = k.kind
+	       WHERE k.has_half_price AND w.status = 'PENDING'
+		 AND w.files_host = 'vendor batch' AND NOT payonce.wants_half_price(w)
+		 FOR NO KEY UPDATE OF w SKIP LOCKED));
+END $$;
+
+-- Decides for the rows of a batch that are not yet in flight.
+CREATE OR REPLACE FUNCTION payonce.batch_half_price(p_job bigint, p_kind text,
+    p_is_on boolean) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	UPDATE payonce.job j SET is_half_price = p_is_on
+	 WHERE j.id = p_job AND (p_is_on OR j.is_half_price);
+	IF NOT FOUND THEN
+		RETURN;
+	END IF;
+	UPDATE payonce.kind k SET has_half_price = true
+	 WHERE k.kind = p_kind AND k.has_half_price IS NULL;
+	UPDATE payonce.generation_task t
+	   SET files_host = CASE WHEN p_is_on THEN 'vendor batch' ELSE '' END
+	 WHERE t.id = ANY (ARRAY(SELECT w.id FROM payonce.generation_task w
+		WHERE w.job_id = p_job AND w.status = 'PENDING'
+		  AND w.files_host = CASE WHEN p_is_on THEN '' ELSE 'vendor batch' END
+		  AND payonce.wants_half_price(w) = p_is_on
+		  FOR NO KEY UPDATE SKIP LOCKED));
+END $$;
+
+-- Of tasks that a claim has locked, sets aside those that wait for a vendor batch,
+-- and returns the others.
+CREATE OR REPLACE FUNCTION payonce.divert(p_ids bigint[]) RETURNS bigint[]
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+DECLARE
+	v_ids	bigint[];
+BEGIN
+	WITH upd AS (
+		UPDATE payonce.generation_task t SET files_host = 'vendor batch'
+		 WHERE t.id = ANY (p_ids) AND CASE t.files_host
+			WHEN '' THEN payonce.wants_half_price(t) END
+		RETURNING t.id)
+	SELECT ARRAY(SELECT unnest(p_ids) EXCEPT SELECT u.id FROM upd u) INTO v_ids;
+	RETURN v_ids;
+END $$;
+
+-- False after a failover, while a receipt may yet show that a carrier was sent.
+CREATE OR REPLACE FUNCTION payonce.may_gather() RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN payonce.barrier_floor() = 0 AND NOT payonce.is_restoring(false);
+END $$;
+
+-- Makes a carrier for the first waiting row and those like it; false if there are
+-- none, or if more may come in time.
+CREATE OR REPLACE FUNCTION payonce.add_carrier(p_host text, q payonce.batch_queue)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+    SET enable_bitmapscan = off SET enable_hashjoin = off SET enable_mergejoin = off
+AS $$
+DECLARE
+	v_default	text := (SELECT k.model FROM payonce.kind k WHERE k.kind = q.kind);
+	v_rows		int := least(q.rows_now, q.max_rows);
+	v_own		text := gen_random_uuid();
+	v_bytes		bigint := 0;
+	v_ids		bigint[] := '{}'::bigint[];
+	v_carrier	bigint;
+	f		record;
+	r		record;
+BEGIN
+	-- A batch command's rows travel alone, so that it can be canceled whole.
+	SELECT coalesce(t.model, v_default) AS model, t.updated_at, (SELECT j.id
+		FROM payonce.job j WHERE j.id = t.job_id AND j.has_prompt IS NOT NULL)
+		AS job INTO f
+	  FROM payonce.generation_task t
+	 WHERE t.kind = q.kind AND t.files_host = 'vendor batch'
+	   AND t.status = 'PENDING' AND t.due
+	 ORDER BY t.priority, t.turn, t.id LIMIT 1;
+	IF NOT FOUND THEN
+		RETURN false;
+	END IF;
+	FOR r IN SELECT t.id, 200 + octet_length(t.input::text)
+		    + CASE WHEN t.attachments IS NULL THEN 0 ELSE (
+			SELECT coalesce(sum(octet_length(a.data)), 0) * 4 / 3
+			  FROM payonce.attachment a WHERE a.id = ANY (t.attachments)) END
+		    + CASE t.parent_count WHEN 0 THEN 0 ELSE coalesce(octet_length(
+			payonce.worker_parents(t.id, NULL)), 0) END AS bytes
+		  FROM payonce.generation_task t
+		 WHERE t.kind = q.kind AND t.files_host = 'vendor batch'
+		   AND t.status = 'PENDING' AND t.due
+		   AND coalesce(t.model, v_default) IS NOT DISTINCT FROM f.model
+		   AND CASE WHEN f.job IS NOT NULL THEN t.job_id = f.job
+			ELSE NOT EXISTS (SELECT FROM payonce.job j
+			    WHERE j.id = t.job_id AND j.has_prompt IS NOT NULL) END
+		 ORDER BY t.priority, t.turn, t.id LIMIT v_rows
+		   FOR NO KEY UPDATE OF t SKIP LOCKED
+	LOOP
+		v_bytes := v_bytes + r.bytes;
+		EXIT WHEN v_bytes > q.max_bytes AND v_ids <> '{}';
+		v_ids := v_ids || r.id;
+	END LOOP;
+	IF v_ids = '{}' OR (f.job IS NULL AND cardinality(v_ids) < v_rows
+	    AND v_bytes <= q.max_bytes
+	    AND f.updated_at > clock_timestamp() - q.gather_s * interval '1 second') THEN
+		RETURN false;
+	END IF;
+	PERFORM payonce.check_numbers();
+	INSERT INTO payonce.generation_task (kind, provider, model, own_id, input)
+	VALUES (q.kind || '-vendor-batch', q.provider || '.batch', f.model, v_own,
+	    jsonb_build_object('kind', q.kind, 'rows', cardinality(v_ids)))
+	RETURNING id INTO v_carrier;
+	INSERT INTO payonce.task_event (task_id, attempt, to_status, reason, host)
+	VALUES (v_carrier, 1, 'PENDING', 'enqueued', p_host);
+	INSERT INTO payonce.vendor_batch (carrier, kind, job_id, own_id, tasks)
+	VALUES (v_carrier, q.kind, f.job, v_own, v_ids);
+	WITH upd AS (
+		UPDATE payonce.generation_task t
+		   SET status = 'RUNNING', files_host = '', reason = NULL, detail = NULL,
+		       lease_owner = 'vendor batch', lease_expires_at = 'infinity',
+		       lease_token = nextval('payonce.lease_token_seq'),
+		       provider = q.provider, model = f.model,
+		       own_id = v_own || '-' || a.n,
+		       sent_input = CASE WHEN t.attachments IS NULL
+			AND (t.step IS NULL OR t.parent_count = 0) THEN t.sent_input
+			ELSE payonce.fill_input(t.id, t.input, false) END,
+		       updated_at = clock_timestamp()
+		  FROM unnest(v_ids) WITH ORDINALITY a(id, n) WHERE t.id = a.id
+		RETURNING t.id, t.attempt)
+	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
+	    reason, detail, host)
+	SELECT u.id, u.attempt, 'PENDING', 'RUNNING', 'gathered',
+	    'into task ' || v_carrier, p_host FROM upd u;
+	PERFORM pg_notify('payonce_new', q.kind || '-vendor-batch');
+	RETURN true;
+END $$;
+
+-- Part of each tick.  Returns whether the host must serve the kind's carriers.
+CREATE OR REPLACE FUNCTION payonce.gather(p_owner text, p_kind text)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+DECLARE
+	v_host		text := payonce.host_of(p_owner);
+	v_open		int;
+	v_unsent	int;
+	q		payonce.batch_queue;
+BEGIN
+	IF NOT EXISTS (SELECT FROM payonce.kind k
+	    WHERE k.kind = p_kind AND k.has_half_price) THEN
+		RETURN false;
+	END IF;
+	IF NOT payonce.may_gather() OR NOT pg_try_advisory_xact_lock(
+	    'payonce.batch_queue'::regclass::oid::int, hashtext(p_kind)) THEN
+		RETURN true;
+	END IF;
+	PERFORM payonce.follow(v_host, b) FROM payonce.vendor_batch b
+	  WHERE b.kind = p_kind AND b.is_open;
+	SELECT * INTO q FROM payonce.batch_queue u WHERE u.kind = p_kind;
+	IF q.provider IS NULL OR q.not_before > clock_timestamp()
+	    OR EXISTS (SELECT FROM payonce.kind_hold h WHERE h.kind = p_kind) THEN
+		RETURN true;
+	END IF;
+	IF q.is_default THEN
+		PERFORM payonce.divert(ARRAY(SELECT t.id FROM payonce.generation_task t
+		    WHERE t.kind = p_kind AND t.files_host = '' AND t.status = 'PENDING'
+		      AND t.due ORDER BY t.priority, t.turn, t.id LIMIT 2 * q.max_rows
+		      FOR NO KEY UPDATE SKIP LOCKED));
+	END IF;
+	SELECT count(*), count(*) FILTER (WHERE t.submit_started_at IS NULL)
+	  INTO v_open, v_unsent FROM payonce.vendor_batch b
+	  JOIN payonce.generation_task t ON t.id = b.carrier
+	 WHERE b.kind = p_kind AND b.is_open AND t.status <> 'OUTCOME_UNKNOWN';
+	FOR i IN 1 .. least(4 - v_unsent, least(q.open_now, q.max_open) - v_open) LOOP
+		EXIT WHEN NOT payonce.add_carrier(v_host, q);
+		v_open := v_open + 1;
+	END LOOP;
+	IF v_open = 0 AND num_nonnulls(q.rows_now, q.open_now) > 0 THEN
+		UPDATE payonce.batch_queue u SET rows_now = NULL, open_now = NULL
+		 WHERE u.kind = p_kind;
+	END IF;
+	RETURN true;
+END $$;
+
+-- A claimed carrier that is still to be sent gets its rows as its input, and their
+-- orders for its receipt.
+CREATE OR REPLACE FUNCTION payonce.with_rows(c payonce.claimed)
+RETURNS payonce.claimed LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
+AS $$
+BEGIN
+	IF c.is_marked OR (c.provider LIKE '%.batch') IS NOT TRUE THEN
+		RETURN c;
+	END IF;
+	SELECT json_build_object('rows', json_agg(json_build_object('n', r.n,
+		'input', CASE WHEN t.sent_input IS NOT NULL
+		THEN payonce.worker_input(t.input, t.sent_input, t.input_json)
+		ELSE coalesce(t.input_json::text, t.input::text) END,
+		'parents', CASE WHEN t.sent_input IS NOT NULL
+		THEN payonce.worker_parents(t.id, t.attachments) END) ORDER BY r.n)),
+	    c.order_json::jsonb || jsonb_build_object('rows', jsonb_agg(
+		jsonb_build_object('id', t.id, 'attempt', t.attempt, 'created',
+		(extract(epoch FROM t.created_at) * 1000000)::bigint,
+		'order', payonce.order_json(t)::jsonb) ORDER BY r.n))
+	  INTO c.input, c.order_json
+	  FROM payonce.vendor_batch b, payonce.rows_of(b) r
+	  JOIN payonce.generation_task t ON t.id = r.id
+	 WHERE b.carrier = c.id
+	HAVING count(*) = min(cardinality(b.tasks));
+	RETURN c;
+END $$;
+
+-- Receipts show that these attempts were sent.  A row that the database still has
+-- in an earlier vendor batch, or in an unsent one, had left it by then.
+CREATE OR REPLACE FUNCTION payonce.detach_rows(p_host text, p_ids bigint[],
+    p_attempts int[], p_classes text[], p_created bigint[]) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
+AS $$
+DECLARE
+	v_ids		bigint[];
+	v_attempts	int[];
+BEGIN
+	SELECT array_agg(s.id), array_agg(s.attempt) INTO v_ids, v_attempts FROM (
+		SELECT t.id, max(a.attempt) AS attempt
+		  FROM unnest(p_ids, p_attempts, p_classes, p_created)
+			AS a(id, attempt, class, us)
+		  JOIN payonce.generation_task t ON t.id = a.id
+		 WHERE t.lease_owner = 'vendor batch'
+		   AND a.class IN ('submitted', 'result', 'rejected', 'sent')
+		   AND payonce.is_task_of(t.created_at, a.us)
+		   AND t.attempt < a.attempt + (t.submit_started_at IS NULL)::int
+		 GROUP BY t.id) s;
+	IF v_ids IS NULL THEN
+		RETURN;
+	END IF;
+	-- They go on to the receipt's attempt: no cancel or lost input may end them.
+	UPDATE payonce.generation_task t
+	   SET cancel_requested_at = NULL WHERE t.id = ANY (v_ids);
+	PERFORM set_config('payonce.is_detaching', 'on', true);
+	PERFORM payonce.requeue_rows(p_host, v_ids, 'receipt_recollected', 'released');
+	PERFORM set_config('payonce.is_detaching', '', true);
+	UPDATE payonce.generation_task t SET attempt = a.attempt, files_host = ''
+	  FROM unnest(v_ids, v_attempts) a(id, attempt) WHERE t.id = a.id;
+END $$;
+
+-- After a carrier's receipt was applied: restores and marks the rows that it lists.
+CREATE OR REPLACE FUNCTION payonce.restore_rows(p_host text, p_carrier bigint,
+    p_created_us bigint, o jsonb) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+DECLARE
+	c		payonce.generation_task;
+	b		payonce.vendor_batch;
+	v_ids		bigint[];
+	v_created	bigint[];
+	v_attempts	int[];
+	v_sent		text[];
+	v_orders	text[];
+BEGIN
+	SELECT * INTO c FROM payonce.generation_task t WHERE t.id = p_carrier
+	   AND payonce.is_task_of(t.created_at, p_created_us) FOR NO KEY UPDATE;
+	-- Only proof or a person gives a carrier a second attempt, or fails it unmarked.
+	IF NOT FOUND OR c.attempt > 1 OR (c.submit_started_at IS NULL
+	    AND c.status <> 'CANCELED') THEN
+		RETURN;
+	END IF;
+	SELECT array_agg(r.id ORDER BY r.n), array_agg(r.created ORDER BY r.n),
+	    array_agg(r.attempt ORDER BY r.n), array_agg('sent'::text),
+	    array_agg(r.json::text ORDER BY r.n)
+	  INTO v_ids, v_created, v_attempts, v_sent, v_orders
+	  FROM ROWS FROM (jsonb_to_recordset(o->'rows') AS (id bigint, created bigint,
+		attempt int, "order" jsonb)) WITH ORDINALITY r(id, created, attempt, json, n);
+	PERFORM payonce.restore_orders(p_host, v_ids, v_created, v_sent, v_orders);
+	SELECT array_agg(coalesce(r.task_id, a.id) ORDER BY a.n),
+	    array_agg(CASE WHEN r.task_id IS NULL THEN a.us ELSE 0 END ORDER BY a.n)
+	  INTO v_ids, v_created
+	  FROM unnest(v_ids, v_created) WITH ORDINALITY a(id, us, n)
+	  LEFT JOIN payonce.restored_task r ON r.lost_id = a.id AND r.created_us = a.us;
+	INSERT INTO payonce.vendor_batch AS v (carrier, kind, job_id, own_id, tasks,
+	    is_open)
+	SELECT c.id, o #>> '{rows,0,order,kind}', (SELECT t.job_id
+	    FROM payonce.generation_task t WHERE t.id = v_ids[1]), o->>'own_id', v_ids,
+	    c.finished_at IS NULL
+	ON CONFLICT (carrier) DO UPDATE SET tasks = EXCLUDED.tasks RETURNING v.* INTO b;
+	UPDATE payonce.kind k SET has_half_price = true
+	 WHERE k.kind = b.kind AND k.has_half_price IS NULL;
+	UPDATE payonce.generation_task t
+	   SET cost_estimated = 0, lookup_until = coalesce(t.lookup_until,
+		clock_timestamp() + interval '2 days')
+	 WHERE t.id = c.id AND t.finished_at IS NULL;
+	v_ids := payonce.recollect(p_host, v_ids, v_attempts, v_sent, v_created);
+	IF v_ids = '{}' THEN
+		RETURN;
+	END IF;
+	UPDATE payonce.generation_task t
+	   SET provider = o #>> '{rows,0,order,provider}', model = c.model,
+	       files_host = '', cost_estimated = t.cost_estimated / 2,
+	       submit_started_at = coalesce(t.submit_started_at, clock_timestamp())
+	 WHERE t.id = ANY (v_ids);
+	c.submit_started_at := coalesce(c.submit_started_at, clock_timestamp());
+	PERFORM payonce.board_rows(p_host, b, v_ids, c);
+	IF c.status = 'CANCELED' THEN
+		PERFORM payonce.end_rows_alike(p_host, v_ids, jsonb_build_object('status',
+		    'OUTCOME_UNKNOWN', 'reason', 'batch_parked', 'detail', format('its '
+		    'vendor batch, task %s, may have been sent before a failover', c.id)));
+	END IF;
+	UPDATE payonce.vendor_batch v SET followed = NULL WHERE v.carrier = c.id;
+END $$;

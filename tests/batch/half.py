@@ -1,0 +1,350 @@
+"""Vendor batches, judged by what the vendor billed and what the user got."""
+import itertools
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import unittest
+
+from half_rig import KINDS, Site, processes
+
+site = Site("interval = 0.1 gather = 1 max_rows = 4 find_for = 2")
+vendor, numbers = site.batches, itertools.count()
+
+
+def setUpModule():
+    unittest.addModuleCleanup(lambda: site.close(keep="KEEP" in os.environ))
+    site.open()
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        vendor.plans.clear()
+        vendor.is_held, vendor.room = False, 10**9
+        self.fresh()
+
+    def fresh(self, count=4, kind="chat"):
+        self.name, self.kind, self.before = f"t{next(numbers)}", kind, len(vendor.all)
+        self.rows = [f"{self.name}-{n}" for n in range(count)]
+
+    def batch(self, *options, status=0, half=True):
+        got, out = site.host.payonce(*site.command(
+            self.kind, self.name, self.rows, *["--half-price"] * half, *options), check=False)
+        self.assertEqual(got, status, out)
+        return out
+
+    def made(self):
+        return list(vendor.all.values())[self.before:]
+
+    def tasks(self):
+        return site.db.ask("""SELECT * FROM payonce.generation_task WHERE retried_as IS NULL
+            AND input::text LIKE %s ORDER BY id""", f"%row:{self.name}-%")
+
+    def carrier(self):
+        return site.db.ask("""SELECT * FROM payonce.generation_task WHERE kind LIKE '%-vendor-batch'
+            ORDER BY id DESC LIMIT 1""")[0]
+
+    def statuses(self):
+        return [task["status"] for task in self.tasks()]
+
+    def send(self):
+        vendor.is_held = True
+        self.batch("--no-wait")
+        processes.wait(lambda: self.made() and self.carrier()["status"] == "SUBMITTED", "the create")
+
+    def assert_bought_once(self, rows=None):
+        answers = site.table(self.name, "answers.csv")
+        for row in rows or self.rows:
+            self.assertEqual(site.bills[row], 1, row)
+            if self.kind != "embed":
+                self.assertEqual(answers[row]["answer"], f"answer to {row}")
+
+    def finish(self):
+        vendor.is_held = False
+        self.batch()
+        self.assert_bought_once()
+        self.assertFalse(site.at_full_price & set(self.rows))
+
+    def arm(self, point, action):
+        for old in (site.top / "inject").iterdir():
+            old.unlink()
+        (site.top / "draft").write_text(action)
+        processes.give(site.top / "draft").rename(site.top / "inject" / point)
+
+    def await_point(self, point):
+        processes.wait(lambda: list((site.top / "inject").glob(f"{point}.taken.*")), point)
+
+    def resolve(self, *words):
+        site.host.payonce("resolve", self.carrier()["id"], *words, "--note", "a test")
+
+
+class Plain(Case):
+    def test_every_vendor(self):
+        started = []
+        for kind in KINDS:
+            self.fresh(6, kind)
+            self.batch("--no-wait")
+            started.append((kind, self.name, self.rows))
+        for self.kind, self.name, self.rows in started:
+            with self.subTest(self.kind):
+                self.finish()
+        processes.wait(lambda: not vendor.files, "the uploads to be deleted")
+
+    def test_prices(self):
+        self.fresh(6)
+        self.batch("--limit", "2", half=False)
+        out = self.batch()
+        self.assertRegex(out, r"to buy  4 tasks, about \$.*\n.*may take 24 hours\n.*at full price: 4 tasks")
+        self.assertEqual([task["cost_actual"] for task in self.tasks()], [0.0035] * 2 + [0.00175] * 4)
+        self.assertIn("nothing new", self.batch(half=False))
+        self.assert_bought_once()
+
+
+class Events(Case):
+    def test_key_of_the_kind(self):
+        for row in self.rows[:3]:
+            site.db.execute("SELECT payonce.enqueue('slow', %s)", {"messages": [f"row:{row}"]})
+        processes.wait(lambda: self.statuses() == ["SUCCEEDED"] * 3, "the tasks")
+        self.assertFalse(site.at_full_price & set(self.rows))
+
+    def test_attachment_and_redo(self):
+        (site.work / "a.png").write_bytes(b"\x89PNG\r\n\x1a\nxyz")
+        (site.work / "photos.csv").write_text(f"name,text,photo\n{self.name},row:{self.name},@a.png\n")
+        words = ["batch", "chat", site.work / "photos.csv", "--out", site.work / self.name, "--yes",
+                 "--prompt", "{{text}} {{photo}}", "--half-price"]
+        site.host.payonce(*words)
+        self.assertIn("data:image/png;base64,iVBOR", json.dumps(site.requests[self.name]))
+        site.host.payonce(*words, "--redo", self.name)
+        self.assertEqual((site.bills[self.name], len(self.made())), (2, 2))
+
+    def test_lost_create(self):
+        for kind in "chat", "claude", "gemini", "mistral", "groq":
+            with self.subTest(kind):
+                self.fresh(4, kind)
+                vendor.plans.append("lose")
+                self.finish()
+                self.assertEqual(len(self.made()), 1)
+
+    def test_create_that_never_arrived(self):
+        for kind in "chat", "claude":
+            with self.subTest(kind):
+                self.fresh(4, kind)
+                vendor.plans.append("drop")
+                self.batch(status=1)
+                self.assertEqual((self.statuses(), self.made()), (["OUTCOME_UNKNOWN"] * 4, []))
+                self.batch("--retry-parked")
+                self.assert_bought_once()
+
+    def test_one_resolve_fails_all(self):
+        vendor.plans.append("drop")
+        self.batch(status=1)
+        self.resolve("failed")
+        processes.wait(lambda: self.statuses() == ["FAILED"] * 4, "the rows to follow")
+        self.batch("--retry")
+        self.assert_bought_once()
+        self.assertFalse(site.at_full_price & set(self.rows))
+
+    def test_full_queue(self):
+        self.fresh(8)
+        vendor.room = 3
+        self.finish()
+        self.fresh(4, "claude")
+        vendor.plans.append("full")
+        self.finish()
+
+    def test_bad_line(self):
+        for kind in "chat", "claude":
+            with self.subTest(kind):
+                self.fresh(4, kind)
+                self.rows[1] += "invalid"
+                self.assertIn("the row is invalid", self.batch(status=1))
+                self.assertEqual(self.tasks()[1]["cost_actual"], 0)
+                self.assert_bought_once([self.rows[0], *self.rows[2:]])
+
+    def test_expiry(self):
+        for kind in "chat", "claude":
+            with self.subTest(kind):
+                self.fresh(4, kind)
+                vendor.plans.append("expire")
+                self.finish()
+                self.assertEqual([batch.size for batch in self.made()], [4, 2])
+        self.fresh(4, "gemini")
+        vendor.plans.append("expire")
+        self.batch(status=1)
+        self.assertEqual((self.statuses(), len(self.made())), (["OUTCOME_UNKNOWN"] * 4, 1))
+
+    def test_missing_or_repeated_line(self):
+        for plan in "omit", "repeat":
+            with self.subTest(plan):
+                self.fresh()
+                vendor.plans.append(plan)
+                self.batch(status=1)
+                self.assertEqual(self.statuses(), ["OUTCOME_UNKNOWN"] + ["SUCCEEDED"] * 3)
+        self.made()[0].output.pop()
+        self.batch("--retry-parked")
+        self.assert_bought_once()
+
+    def test_cancel(self):
+        self.send()
+        site.host.payonce("cancel", "--job", self.tasks()[0]["job_id"], check=False)
+        processes.wait(lambda: self.statuses() == ["SUCCEEDED", "CANCELED"] * 2, "the cancel")
+        self.assertEqual([batch.state for batch in self.made()], ["canceled"])
+
+    def test_cancel_of_one_row_is_too_late(self):
+        self.send()
+        site.db.execute("SELECT payonce.cancel(%s)", self.tasks()[1]["id"])
+        self.finish()
+
+    def test_interrupt_and_edit(self):
+        self.send()
+        process = processes.start(*site.host.command(*site.command("chat", self.name, self.rows)),
+                                  stdout=subprocess.PIPE, text=True)
+        next(line for line in process.stdout if "in_progress, 0 of 4 finished" in line)
+        process.send_signal(signal.SIGINT)
+        process.communicate()
+        self.rows.append(f"{self.name}-new")
+        self.finish()
+        self.assertEqual([(b.size, b.state) for b in self.made()], [(4, "done"), (1, "done")])
+
+    def test_budget(self):
+        site.db.execute("SELECT payonce.set_customer_limit('thrifty', 0.012)")
+        self.fresh(4)
+        self.batch("--customer", "thrifty", "--max-tokens", "1000")
+        self.assert_bought_once()
+        self.assertLessEqual(max(batch.size for batch in self.made()), 2)
+
+
+class Crashes(Case):
+    def test_worker_dies(self):
+        for point in ("submit.assigned", "submit.intent", "submit.before_mark", "submit.sent",
+                      "submit.answered", "submit.receipt", "poll.part", "poll.saved", "poll.unloaded"):
+            with self.subTest(point):
+                self.fresh()
+                self.arm(point, "kill")
+                self.finish()
+                self.await_point(point)
+                self.assertEqual(len(self.made()), 1)
+
+    def test_worker_dies_between_mark_and_send(self):
+        self.arm("submit.marked", "kill")
+        self.batch(status=1)
+        self.assertEqual((self.statuses(), self.made()), (["OUTCOME_UNKNOWN"] * 4, []))
+        self.resolve("requeue", "--force")
+        processes.wait(lambda: "OUTCOME_UNKNOWN" not in self.statuses(), "the rows to follow")
+        self.finish()
+
+    def test_host_dies_before_the_id_is_committed(self):
+        self.arm("super.recording", "kill")
+        self.batch("--no-wait")
+        site.host.supervisor.wait()
+        site.host.kill()
+        site.host.start()
+        self.finish()
+
+    def test_row_is_canceled_before_the_mark(self):
+        self.arm("submit.before_mark", "stop")
+        self.batch("--no-wait")
+        self.await_point("submit.before_mark")
+        site.db.execute("SELECT payonce.cancel(%s)", self.tasks()[1]["id"])
+        os.kill(int(next((site.top / "inject").iterdir()).suffix[1:]), signal.SIGCONT)
+        processes.wait(lambda: self.statuses() == ["SUCCEEDED", "CANCELED"] + ["SUCCEEDED"] * 2, "the rest")
+        self.assertEqual([batch.size for batch in self.made()], [3])
+
+
+class Failovers(Case):
+    def setUp(self):
+        super().setUp()
+        site.cluster.build_standby()
+
+    def fail_over(self):
+        site.cluster.primary.kill()
+        site.cluster.promote()
+        processes.wait(lambda: site.db.try_rows("""SELECT FROM payonce.incarnation
+            WHERE timeline = payonce.server_timeline() AND lifted_at IS NOT NULL"""), "the barrier")
+
+    def cut_with_rows_queued(self):
+        site.host.payonce("hold", self.kind, "--note", "a test")
+        self.batch("--no-wait")
+        site.cluster.cut_replication()
+        site.host.payonce("release", self.kind)
+
+    def test_rows_and_carrier_are_lost(self):
+        site.cluster.cut_replication()
+        self.send()
+        self.fail_over()
+        self.finish()
+        self.assertEqual(len(self.made()), 1)
+
+    def test_carrier_and_its_response_are_lost(self):
+        self.fresh(4, "claude")
+        self.cut_with_rows_queued()
+        vendor.is_held = True
+        vendor.plans.append("lose")
+        processes.wait(self.made, "the create")
+        self.fail_over()
+        site.host.payonce("release", self.kind)
+        self.finish()
+        self.assertEqual(len(self.made()), 1)
+
+    def test_expiry_and_second_batch_are_lost(self):
+        vendor.plans.append("expire")
+        self.send()
+        site.cluster.cut_replication()
+        self.finish()
+        self.fail_over()
+        self.finish()
+        self.assertEqual([batch.size for batch in self.made()], [4, 2])
+
+    def test_expiry_and_full_price_rest_are_lost(self):
+        vendor.plans.append("expire")
+        self.send()
+        site.cluster.cut_replication()
+        self.batch("--no-wait", half=False)
+        vendor.is_held = False
+        self.batch(half=False)
+        self.fail_over()
+        self.batch()
+        self.assert_bought_once()
+
+
+class Recordings(Case):
+    """The vendor replays a recorded batch, with our ids in the place of "0" and "1"."""
+
+    def replay(self, file, kind):
+        path = pathlib.Path(os.environ.get("PAYONCE_RECORDINGS", "none"), "batches", file)
+        if not path.exists():
+            print("SKIP: no recordings")
+            return None
+        bodies = [json.loads(line)["answer"]["body"] for line in path.read_text().splitlines()]
+        self.fresh(2, kind)
+        self.send()
+        batch, last = self.made()[0], [b for b in bodies if isinstance(b, dict)][-1]
+        with vendor.lock:
+            vendor.end(batch, "done")
+            self.assertLessEqual(set(batch.view()), set(last))
+            inline = last.get("outputs") or [
+                {"key": line["metadata"]["custom_id"], "response": line["response"]} for line in
+                last.get("response", {}).get("inlinedResponses", {}).get("inlinedResponses", [])]
+            lines = inline or [json.loads(line) for line in bodies[-1].splitlines()]
+            self.assertLessEqual(set(json.loads(batch.output[0])), set(lines[0]))
+            key = "key" if kind == "gemini" else "custom_id"
+            batch.output = [json.dumps(line | {key: json.loads(sent)[key]})
+                            for line, sent in zip(lines, batch.lines, strict=True)]
+        self.batch()
+        return [row.get("answer") for row in site.table(self.name, "answers.csv").values()]
+
+    def test_recorded_results(self):
+        # The cost of the first row, from its tokens and the batch rates.
+        for file, kind, cost in (("anthropic.jsonl", "claude", 20 * 0.5 + 5 * 2.5),
+                                 ("gemini.jsonl", "gemini", 13 * 0.15 + 44 * 1.25),
+                                 ("openai.jsonl", "responses", None), ("mistral.jsonl", "mistral", None)):
+            with self.subTest(file):
+                if answers := self.replay(file, kind):
+                    self.assertEqual(answers, ["4", "Jupiter"])
+                    self.assertGreater(self.tasks()[0]["cost_actual"], 0)
+                    if cost:
+                        self.assertAlmostEqual(self.tasks()[0]["cost_actual"] * 1e6, cost)
+
+
+unittest.main()

@@ -1,0 +1,211 @@
+"""The batch APIs of OpenAI, Groq, Mistral, Anthropic and Gemini, for any mock vendor.
+
+`answer(path, request, batch)` bills one row and returns its response.  A batch ends at the first
+poll or listing after `seconds`, unless `is_held`.  `plans` says what becomes of the next batches:
+
+    lose      the create succeeds, and its response is lost
+    drop      the create fails, and its response is lost
+    full      the queue has no room
+    expire    only every other row runs
+    omit      the first row is billed, and has no line
+    repeat    the first row has two lines
+
+A row with "invalid" in it fails OpenAI's validation, and elsewhere only itself.
+"""
+
+import collections
+import datetime
+import itertools
+import json
+import re
+import threading
+import time
+import urllib.parse
+from collections.abc import Callable
+from typing import Any
+
+Json = dict[str, Any]
+Reply = tuple[int, dict[str, str], Any]
+LOST: Reply = (0, {}, None)
+STATES = {
+    "openai": {"open": "in_progress", "done": "completed", "expired": "expired",
+               "canceled": "cancelled", "failed": "failed"},
+    "mistral": {"open": "RUNNING", "done": "SUCCESS", "expired": "TIMEOUT_EXCEEDED",
+                "canceled": "CANCELLED"},
+    "gemini": {"open": "BATCH_STATE_RUNNING", "done": "BATCH_STATE_SUCCEEDED",
+               "expired": "BATCH_STATE_EXPIRED", "canceled": "BATCH_STATE_CANCELLED"},
+}
+
+
+class Batch:
+    def __init__(self, api: str, number: int, order: Json, lines: list[bytes], path: str) -> None:
+        self.api, self.order, self.lines, self.path = api, order, lines, path
+        self.id = f"batches/b{number}" if api == "gemini" else f"batch_{number}"
+        self.created, self.state, self.plan, self.size = time.time(), "open", "", len(lines)
+        self.headers: Any = None
+        self.faults: list[Json] = []
+        self.output: list[str] = []
+        self.errors: list[str] = []
+
+    def file(self, name: str, lines: list[str]) -> str | None:
+        return f"{name}-{self.id.replace('/', '-')}" if lines else None
+
+    def view(self) -> Json:
+        stamp = datetime.datetime.fromtimestamp(self.created, datetime.UTC).isoformat()
+        is_open, good, bad = self.state == "open", len(self.output), len(self.errors)
+        if self.api == "anthropic":
+            return {"id": self.id, "type": "message_batch", "created_at": stamp, "expires_at": stamp,
+                    "processing_status": "in_progress" if is_open else "ended",
+                    "request_counts": {"processing": self.size * is_open, "succeeded": good,
+                                       "errored": bad, "canceled": 0, "expired": 0}}
+        state = STATES[self.api][self.state]
+        output, errors = self.file("out", self.output), self.file("err", self.errors)
+        if self.api == "gemini":
+            return {"name": self.id, "metadata": self.order["batch"] | {
+                "name": self.id, "state": state, "createTime": stamp,
+                "batchStats": {"requestCount": str(self.size), "successfulRequestCount": str(good)},
+            } | ({"output": {"responsesFile": f"files/{output}"}} if output else {})}
+        common = self.order | {"id": self.id, "object": "batch", "status": state,
+                               "created_at": int(self.created)}
+        if self.api == "mistral":
+            return common | {"output_file": output, "error_file": errors, "errors": [],
+                             "total_requests": self.size, "completed_requests": good + bad}
+        return common | {
+            "output_file_id": output, "error_file_id": errors,
+            "in_progress_at": None if self.faults else int(self.created),
+            "errors": {"object": "list", "data": self.faults} if self.faults else None,
+            "request_counts": {"total": self.size, "completed": good, "failed": bad}}
+
+    def add_line(self, key: str, body: Json | None, why: str) -> None:
+        error = {"type": "invalid_request_error", "message": "the row is invalid"}
+        if self.api == "anthropic":
+            line = {"custom_id": key, "result": {"type": "succeeded", "message": body} if body else {
+                "type": "errored", "error": {"type": "error", "error": error}}
+                if why == "invalid" else {"type": why}}
+        elif self.api == "gemini":
+            line = {"key": key, "response": body} if body else {"key": key, "error": error}
+        elif body or why == "invalid":
+            line = {"id": "req", "custom_id": key, "error": None, "response": {
+                "status_code": 200 if body else 400, "body": body or {"error": error}}}
+        else:
+            line = {"id": "req", "custom_id": key, "response": None, "error": {
+                "code": "batch_expired" if why == "expired" else "batch_cancelled", "message": why}}
+        is_output = body or self.api in ("anthropic", "gemini")
+        (self.output if is_output else self.errors).append(json.dumps(line))
+
+
+class Batches:
+    def __init__(self, answer: Callable[[str, Json, Batch], Json]) -> None:
+        self.answer, self.lock, self.numbers = answer, threading.RLock(), itertools.count(1)
+        self.files: dict[str, bytes] = {}
+        self.all: dict[str, Batch] = {}
+        self.plans: collections.deque[str] = collections.deque()
+        self.seconds, self.is_held, self.room = 0.0, False, 10**9  # room: rows in OpenAI's queue
+
+    def end(self, batch: Batch, state: str) -> None:
+        batch.state = state
+        for n, row in enumerate(map(json.loads, batch.lines)):
+            key = row.get("custom_id") or row["key"]
+            request = row.get("body") or row.get("params") or row["request"]
+            if state != "done" and n % 2 == 1:
+                batch.add_line(key, None, state)
+            elif b"invalid" in batch.lines[n]:
+                batch.add_line(key, None, "invalid")
+            else:
+                body = self.answer(batch.path, request, batch)
+                for _ in range({"omit": 0, "repeat": 2}.get(batch.plan, 1) if n == 0 else 1):
+                    batch.add_line(key, body, "")
+        batch.output.reverse()
+        if batch.api == "gemini" and state == "expired":
+            batch.output.clear()
+
+    def look(self, batch: Batch) -> Json:
+        if batch.state == "open" and not self.is_held and time.time() >= batch.created + self.seconds:
+            self.end(batch, "expired" if batch.plan == "expire" else "done")
+        return batch.view()
+
+    def create(self, api: str, order: Json, headers: Any) -> Reply:
+        plan = self.plans.popleft() if self.plans else ""
+        if plan == "drop":
+            return LOST
+        if plan == "full" and api != "openai":
+            return 429, {"Retry-After": "1"}, {"error": {"type": "rate_limit_error", "message": "full"}}
+        if api == "anthropic":
+            lines, path = [json.dumps(row).encode() for row in order.pop("requests")], "/messages"
+        else:
+            name = (order.get("input_file_id") or order.get("input_files", [0])[0]
+                    or order["batch"]["inputConfig"]["fileName"])
+            lines, path = self.files[name].splitlines(), order.get("endpoint", ":generateContent")
+        batch = Batch(api, next(self.numbers), order, lines, path)
+        batch.plan, batch.headers = plan, headers
+        accepted = batch.view()
+        if api == "openai":
+            queued = sum(b.size for b in self.all.values() if b.state == "open")
+            batch.faults = [{"code": "invalid_request", "line": n + 1, "message": "the row is invalid"}
+                            for n, line in enumerate(lines) if b"invalid" in line][:1]
+            if plan == "full" or queued + batch.size > self.room:
+                batch.faults = [{"code": "token_limit_exceeded", "line": None, "message": "full"}]
+            batch.state = "failed" if batch.faults else "open"
+        self.all[batch.id] = batch
+        return LOST if plan == "lose" else (200, {}, accepted)
+
+    def listing(self, api: str, query: dict[str, str]) -> Reply:
+        views = [self.look(b) for b in reversed(self.all.values()) if b.api == api]
+        if api == "gemini":
+            return 200, {}, {"operations": views}
+        ids = [view["id"] for view in views]
+        start = ids.index(query["after"]) + 1 if "after" in query else 0
+        page = views[start:start + int(query.get("limit", 100))]
+        return 200, {}, {"object": "list", "data": page, "has_more": start + len(page) < len(views),
+                         "last_id": page[-1]["id"] if page else None}
+
+    def upload(self, method: str, path: str, headers: Any, body: bytes, origin: str) -> Reply | None:
+        if path == "/upload/v1beta/files" and headers["X-Goog-Upload-Command"] == "start":
+            return 200, {"X-Goog-Upload-URL": f"{origin}{path}?upload_id=1"}, b""
+        if path == "/upload/v1beta/files":
+            self.files[name := f"files/f{next(self.numbers)}"] = body
+            return 200, {}, {"file": {"name": name}}
+        if method == "POST" and path == "/files" and re.search(rb'"purpose"\r\n.*?batch', body, re.DOTALL):
+            boundary = b"\r\n--" + headers["Content-Type"].partition("boundary=")[2].encode()
+            part = next(p for p in body.split(boundary) if b"filename=" in p[:200])
+            self.files[name := f"file-{next(self.numbers)}"] = part.partition(b"\r\n\r\n")[2]
+            return 200, {}, {"id": name, "object": "file", "purpose": "batch"}
+        if method == "DELETE" and path.startswith("/files/"):
+            found = self.files.pop(path[1:], None) or self.files.pop(path[7:], None)
+            return 200 if found else 404, {}, {}
+        return None
+
+    def route(self, method: str, url: str, headers: Any, body: bytes, origin: str) -> Reply | None:
+        path, _, query = url.partition("?")
+        path = path.removeprefix("/v1")
+        if reply := self.upload(method, path, headers, body, origin):
+            return reply
+        if found := re.search(r"/files/(out|err)-([\w-]+)(/content|:download)$", path):
+            batch = self.all[found[2].replace("-", "/")]
+            return 200, {}, "\n".join(batch.output if found[1] == "out" else batch.errors) + "\n"
+        if path.endswith(":batchGenerateContent"):
+            return self.create("gemini", json.loads(body), headers)
+        found = re.fullmatch(r"/(messages/batches|batch/jobs|batches)(?:/(\w+))?(?:[/:](\w+))?", path)
+        if not found:
+            return None
+        api = "gemini" if headers["x-goog-api-key"] else {
+            "messages/batches": "anthropic", "batch/jobs": "mistral", "batches": "openai"}[found[1]]
+        if not found[2]:
+            return self.create(api, json.loads(body), headers) if method == "POST" else self.listing(
+                api, dict(urllib.parse.parse_qsl(query)))
+        batch = self.all.get("batches/" * (api == "gemini") + found[2])
+        if batch is None:
+            return 404, {}, {"error": {"message": "no such batch"}}
+        if found[3] == "cancel" and batch.state == "open":
+            self.end(batch, "canceled")
+        return 200, {}, "\n".join(batch.output) + "\n" if found[3] == "results" else self.look(batch)
+
+    def serve(self, handler: Any, body: bytes) -> bool:
+        """False if the request is for another API."""
+        with self.lock:
+            reply = self.route(handler.command, handler.path, handler.headers, body, handler.server.url)
+        if reply is LOST:
+            handler.close_connection = True
+        elif reply:
+            handler.send(reply[0], {"Content-Type": "application/json"} | reply[1], reply[2])
+        return reply is not None

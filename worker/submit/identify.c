@@ -1,0 +1,102 @@
+/*
+ * identify.c - the look-up of a vendor batch that has no label.
+ *
+ * Each listed batch that has ended and is young enough may be ours.  The first
+ * line of its results tells, since every row's id begins with the carrier's.
+ */
+#include "worker/submit/submit.h"
+
+#include <string.h>
+#include <time.h>
+
+#include "common/err.h"
+#include "common/mem.h"
+#include "provider/carrier.h"
+
+#define LINE_BYTES	(64u << 20)
+#define LATE_S		3600	/* beyond the vendor's promise */
+
+static void	try_next(struct submit *);
+
+static int
+on_data(void *arg, const void *data, size_t len)
+{
+	struct submit	*s = arg;
+	const char	*end = memchr(data, '\n', len);
+
+	return buf_put(&s->first_line, data, end != NULL ?
+	    (size_t)(end - (const char *)data) : len) != 0 || end != NULL;
+}
+
+static void
+on_results(struct http_call *c, void *arg)
+{
+	struct submit	*s = arg;
+	const char	*id = buf_text(&s->candidates);
+	struct buf	 clean;
+
+	http_call_done(c);
+	buf_init(&clean, LINE_BYTES);
+	if (jtext_clean(buf_text(&s->first_line), buf_left(&s->first_line),
+	    &clean) != 0)
+		s->has_open = true;
+	else if (carrier_row_of(s->w->provider, s->job.own_id,
+	    jtext_of(&clean)) > 0 &&
+	    (s->verdict.request_id = mem_strdup(id)) == NULL)
+		s->has_open = true;
+	buf_done(&clean);
+	buf_consume(&s->candidates, strlen(id) + 1);
+	try_next(s);
+}
+
+static void
+try_next(struct submit *s)
+{
+	const struct provider	*p = s->w->provider;
+	const int64_t		 age_s = time(NULL) - s->job.marked_us / 1000000;
+	struct task_context	 ctx;
+	struct request		 request = { .url = NULL };
+
+	buf_done(&s->first_line);
+	buf_init(&s->first_line, LINE_BYTES);
+	job_context(&s->job, s->w, &ctx);
+	ctx.request_id = buf_text(&s->candidates);
+	s->call.on_data = on_data;
+	s->call.on_done = on_results;
+	s->call.arg = s;
+	if (s->verdict.request_id != NULL)
+		report_submitted(s->w, &s->job, &s->verdict);
+	else if (buf_left(&s->candidates) == 0)
+		report_unknown(s->w, &s->job, age_s < (s->has_open ?
+		    carrier_limits(p)->wait_ms / 1000 + LATE_S :
+		    provider_find_retry_s(p)) ? "not_found" : "lookup_missed",
+		    NULL, false);
+	else if (carrier_build_results(p, &ctx, 0, &request) == 0 &&
+	    http_start(s->http, HTTP_DOWNLOAD, &request, &s->call) == 0)
+		return;
+	else
+		report_unsent(s->w, &s->job, "lookup_failed", "out of memory");
+	submit_reported(s);
+}
+
+int
+submit_identify(struct submit *s)
+{
+	struct task_context	 ctx;
+	struct answer		 a = { .status = 0 };
+	int			 rc = http_answer(&s->call, &a);
+
+	buf_done(&s->candidates);
+	buf_init(&s->candidates, LIM_JSON);
+	s->has_open = false;
+	job_context(&s->job, s->w, &ctx);
+	if (rc == 0)
+		rc = carrier_read_list(s->w->provider, &ctx, &a, &s->candidates,
+		    &s->has_open);
+	mem_free(a.headers);
+	if (rc == 0) {
+		http_call_done(&s->call);
+		try_next(s);
+	}
+	return rc;
+}

@@ -1,0 +1,205 @@
+/*
+ * load.c - a carrier's preparation: its rows become a file, which is uploaded.
+ *
+ * The input has the rows (payonce.with_rows()).  It is replaced by what the
+ * templates of batch { } name: {"bytes"}, and then {"file"} or {"lines"}.
+ */
+#include "worker/submit/submit.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/err.h"
+#include "common/mem.h"
+#include "common/text.h"
+#include "provider/carrier.h"
+#include "worker/file/input.h"
+
+#define FILE_MAX	(128u << 20)
+#define INLINE_MAX	(31u << 20)	/* request_build() takes 32 */
+
+static int
+copy_text(struct jtext value, char **ret, size_t *ret_len)
+{
+	const int	 rc = jtext_type(value) == JTEXT_STRING ?
+			    jtext_dup_text(value, ret) : 0;
+
+	*ret_len = *ret != NULL ? strlen(*ret) : 0;
+	return rc;
+}
+
+static int
+put_row(struct submit *s, struct jtext row, size_t n, struct buf *out,
+    char **ret_error)
+{
+	struct job		 j = { .task = s->job.task, .model = s->job.model };
+	struct task_context	 ctx;
+	char			 own[LIM_ID];
+	int			 rc;
+
+	(void)snprintf(own, sizeof(own), "%s-%zu", s->job.own_id, n);
+	if ((rc = copy_text(jtext_child(row, "input"), &j.input,
+	    &j.input_len)) == 0 && (rc = copy_text(jtext_child(row, "parents"),
+	    &j.parents, &j.parents_len)) == 0)
+		rc = input_fill(s->w, &j, ret_error);
+	if (rc == 0) {
+		job_context(&j, s->w, &ctx);
+		ctx.own_id = own;
+		ctx.created_us = s->job.created_us;
+		rc = carrier_put_row(s->w->provider, &ctx, out, &s->bound,
+		    ret_error);
+	}
+	mem_free(j.input);
+	mem_free(j.parents);
+	return rc;
+}
+
+/* Rows that can never be sent are listed in refused. */
+static int
+put_rows(struct submit *s, char between, struct buf *out, struct buf *refused)
+{
+	struct jtext_iter	 it;
+	struct jtext		 row;
+	struct buf		 clean;
+	size_t			 n = 0;
+	int			 rc;
+
+	buf_init(&clean, 6 * s->job.input_len + 64);
+	rc = s->job.input == NULL ? 0 :
+	    jtext_clean(s->job.input, s->job.input_len, &clean);
+	jtext_iter_init(&it, jtext_child(jtext_of(&clean), "rows"));
+	while (rc == 0 && jtext_iter_next(&it, NULL, &row)) {
+		char	*error = NULL;
+
+		if ((rc = put_row(s, row, ++n, out, &error)) == PO_EINVAL)
+			rc = carrier_put_refusal(n, "bad_input", error, refused);
+		else if (rc == 0)
+			rc = buf_putc(out, between);
+		mem_free(error);
+		loop_beat_due(s->w);
+	}
+	buf_done(&clean);
+	return rc == 0 && n == 0 ? PO_ENOENT : rc;
+}
+
+/* Takes text over; false after reporting that it is NULL. */
+static bool
+set_input(struct submit *s, char *text)
+{
+	if (text == NULL) {
+		submit_unbuilt(s, PO_ENOMEM, NULL);
+		return false;
+	}
+	mem_free(s->job.input);
+	s->job.input = text;
+	s->job.input_len = strlen(text);
+	return true;
+}
+
+static void
+on_uploaded(struct http_call *c, void *arg)
+{
+	struct submit		*s = arg;
+	struct submit_verdict	 v = { .class = SUBMIT_UNKNOWN,
+				    .retry_after_ms = -1 };
+	struct answer		 a = { .status = 0 };
+	struct buf		 input;
+	char			*unused = NULL;
+
+	if (c->code == CURLE_OK && http_answer(c, &a) == 0)
+		(void)provider_read_upload(s->w->provider, &a, &v, &unused);
+	mem_free(a.headers);
+	buf_init(&input, LIM_SMALL);
+	if (v.class != SUBMIT_ACCEPTED) {
+		submit_unprepared(s, &v, "upload_failed");
+	} else if (set_input(s, buf_puts(&input, "{\"file\":") == 0 &&
+	    text_put_json(&input, v.request_id, strlen(v.request_id)) == 0 &&
+	    buf_putc(&input, '}') == 0 ? buf_steal(&input, NULL) : NULL)) {
+		http_call_done(c);
+		submit_upload_done(s);
+		submit_send(s);
+	}
+	buf_done(&input);
+	submit_verdict_done(&v);
+}
+
+static void
+on_upload_begun(struct http_call *c, void *arg)
+{
+	struct submit		*s = arg;
+	struct task_context	 ctx;
+	struct request		 request = { .url = NULL };
+	struct answer		 a = { .status = 0 };
+
+	job_context(&s->job, s->w, &ctx);
+	if (c->code == CURLE_OK && c->status / 100 == 2 &&
+	    http_answer(c, &a) == 0 &&
+	    carrier_build_bytes(s->w->provider, &ctx, &a, &request) == 0) {
+		request.body = s->upload.data;
+		request.body_len = s->upload.len;
+		s->upload.data = NULL;
+		http_call_done(c);
+		submit_ask(s, &request, on_uploaded);
+	} else
+		on_uploaded(c, s);
+	mem_free(a.headers);
+	request_done(&request);
+}
+
+static void
+upload(struct submit *s, struct buf *file)
+{
+	struct upload	*u = &s->upload;
+
+	u->name = mem_printf("payonce-%s.jsonl", s->job.own_id);
+	u->type = mem_strdup("application/jsonl");
+	u->data = buf_steal(file, &u->len);
+	if (set_input(s, u->name != NULL && u->type != NULL && u->data != NULL ?
+	    mem_printf("{\"bytes\":%zu}", u->len) : NULL))
+		submit_ask_free(s, provider_build_upload, carrier_uploads_later(
+		    s->w->provider) ? on_upload_begun : on_uploaded);
+}
+
+/* payonce.dissolve() fails the listed rows, and gathers the others again. */
+static void
+give_up(struct submit *s, const char *reason, const char *detail,
+    const struct buf *refused)
+{
+	char	*result = refused == NULL ? NULL :
+		    mem_printf("{\"lines\":[%s]}", buf_text(refused));
+
+	if (refused != NULL && result == NULL) {
+		submit_unbuilt(s, PO_ENOMEM, NULL);
+		return;
+	}
+	report_refused(s->w, &s->job, VERDICT_REJECTED, reason, detail, result,
+	    -1);
+	submit_reported(s);
+	mem_free(result);
+}
+
+void
+submit_load(struct submit *s)
+{
+	const bool	 has_file = provider_has_upload(s->w->provider);
+	struct buf	 lines, refused;
+	int		 rc;
+
+	s->bound = (struct bound){ .currency = NULL };
+	buf_init(&lines, FILE_MAX);
+	buf_init(&refused, LIM_JSON - LIM_SMALL);
+	rc = put_rows(s, has_file ? '\n' : ',', &lines, &refused);
+	if (rc == PO_ENOENT || buf_left(&refused) > 0)
+		give_up(s, "bad_input", "a row cannot be sent", &refused);
+	else if (rc != 0)
+		submit_unbuilt(s, rc, NULL);
+	else if (has_file)
+		upload(s, &lines);
+	else if (buf_left(&lines) > INLINE_MAX)
+		give_up(s, "http_413", "too large for a vendor batch", NULL);
+	else if (set_input(s, mem_printf("{\"lines\":[%.*s]}",
+	    (int)buf_left(&lines) - 1, buf_text(&lines))))
+		submit_send(s);
+	buf_done(&lines);
+	buf_done(&refused);
+}
