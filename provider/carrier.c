@@ -27,7 +27,8 @@ static const char *const copies[][2] = {
 	{ "poll.interval", "batch.interval" }, { "poll.status", "batch.state" },
 	{ "poll.pending", "batch.pending" }, { "poll.done", "batch.ended" },
 	{ "result.url", "batch.results" }, { "cancel.url", "batch.cancel" },
-	{ "upload.url", "batch.upload" }, { "upload.body", "batch.upload_body" },
+	{ "upload.url", "batch.upload" },
+	{ "upload.body", "batch.upload_body" },
 	{ "upload.header", "batch.upload_header" },
 	{ "upload.address", "batch.file_id" }, { "find.url", "batch.list" },
 	{ "find.rows", "batch.list_rows" }, { "find.match", "batch.label" },
@@ -117,7 +118,8 @@ carrier_deadline_s(const struct provider *p)
 static void
 raise_amount(char to[DECIMAL_MAX], const char *amount)
 {
-	if (amount[0] != '\0' && (to[0] == '\0' || decimal_is_above(amount, to)))
+	if (amount[0] != '\0' &&
+	    (to[0] == '\0' || decimal_is_above(amount, to)))
 		(void)strlcpy(to, amount, DECIMAL_MAX);
 }
 
@@ -194,7 +196,8 @@ carrier_build_bytes(const struct provider *p, const struct task_context *task,
 	rc = selectors_text(&p->rows->batch.upload_to, &view, &url);
 	if (rc == 0)
 		rc = build_quietly(p, &call, task, ret);
-	if (rc == 0 && strncmp(url, ret->url, url_origin_len(ret->url) + 1) != 0)
+	if (rc == 0 &&
+	    strncmp(url, ret->url, url_origin_len(ret->url) + 1) != 0)
 		rc = PO_EPERM;
 	if (rc != 0) {
 		mem_free(url);

@@ -1,8 +1,8 @@
 /*
  * lines.c - what a vendor says of a batch, and of each of its rows.
  *
- * A row counts as unrun only by a predicate of the provider's file.  Its response
- * is judged by the rules for a request that was sent alone.
+ * A row counts as unrun only by a predicate of the provider's file.  Its
+ * response is judged by the rules for a request that was sent alone.
  */
 #include <stdio.h>
 #include <string.h>
@@ -166,7 +166,8 @@ put_outcome(size_t row, const struct outcome *o, struct buf *out)
 	int	 rc = buf_printf(out, "%s{\"n\":%zu", buf_left(out) == 0 ||
 		    buf_text(out)[buf_left(out) - 1] == '[' ? "" : ",", row);
 
-	for (size_t i = 0; rc == 0 && i < sizeof(members) / sizeof(*members); i++)
+	for (size_t i = 0; rc == 0 && i < sizeof(members) / sizeof(*members);
+	    i++)
 		rc = put_member(out, members[i][0], members[i][1]);
 	if (rc == 0 && o->result != NULL)
 		rc = buf_printf(out, ",\"result\":%.*s%s}",
@@ -195,14 +196,15 @@ put_faults(const struct batch_rules *rules, const struct view *view,
 
 	jtext_iter_init(&it, first_value(&rules->faults, view));
 	while (rc == 0 && jtext_iter_next(&it, NULL, &fault.body)) {
-		const int64_t	 row = json_count(jtext_child(fault.body, "line"));
-		char		*why = NULL;
+		int64_t	 row = json_count(jtext_child(fault.body, "line"));
+		char	*why = NULL;
 
 		rc = view_error(&rules->error, &fault, &why);
 		if (rc == 0 && row > 0 && row <= CARRIER_ROWS_MAX &&
 		    !is_named[row]) {
 			is_named[row] = true;
-			rc = carrier_put_refusal((size_t)row, "rejected", why, out);
+			rc = carrier_put_refusal((size_t)row, "rejected", why,
+			    out);
 		}
 		if (*ret_first == NULL)
 			*ret_first = why;
@@ -256,8 +258,9 @@ carrier_row_of(const struct provider *p, const char *own_id, struct jtext line)
 }
 
 static int
-price_at(struct provider *rows, const char *tier, const struct task_context *task,
-    const struct view *view, bool has_result, char **ret, char **ret_currency)
+price_at(struct provider *rows, const char *tier,
+    const struct task_context *task, const struct view *view, bool has_result,
+    char **ret, char **ret_currency)
 {
 	char	*own = rows->cost.tier;
 	int	 rc;
@@ -314,14 +317,16 @@ static void
 judge(const struct submit_verdict *first, const struct poll_verdict *last,
     struct outcome *o)
 {
-	if (first->class == SUBMIT_REJECTED || ((first->class == SUBMIT_ACCOUNT ||
+	if (first->class == SUBMIT_REJECTED ||
+	    ((first->class == SUBMIT_ACCOUNT ||
 	    first->class == SUBMIT_THROTTLED) && !first->may_be_billed))
 		*o = (struct outcome){ "FAILED", first->reason != NULL ?
 		    first->reason : "rejected", first->error, "0",
 		    .result = first->refusal };
 	else if (last->class == POLL_DONE && last->result != NULL)
-		*o = (struct outcome){ has_files(last) ? "SUBMITTED" : "SUCCEEDED",
-		    .result = last->result, .has_no_files = !has_files(last) };
+		*o = (struct outcome){ has_files(last) ? "SUBMITTED" :
+		    "SUCCEEDED", .result = last->result,
+		    .has_no_files = !has_files(last) };
 	else if (last->class == POLL_PARK && last->result != NULL)
 		*o = (struct outcome){ "OUTCOME_UNKNOWN", "ended_with_nothing",
 		    last->error, .result = last->result };
@@ -368,7 +373,8 @@ static int
 read_error(const struct batch_rules *rules, const struct view *view, size_t row,
     struct buf *out)
 {
-	struct outcome	 o = { .status = "FAILED", .reason = "failed_by_provider" };
+	struct outcome	 o = { .status = "FAILED",
+			    .reason = "failed_by_provider" };
 	char		*why = NULL;
 	int		 rc;
 

@@ -446,7 +446,7 @@ int	body_expand(const char *clean, struct scope *, struct buf *out);
 
 int	request_build(const struct provider *, const struct call *,
 	    const struct task_context *, struct request *ret, char **ret_error);
-/* The description of the carrier's provider; the caller frees it in any case. */
+/* Describes the carrier's provider; the caller frees that in any case. */
 int	carrier_describe(const struct provider *, const struct desc *,
 	    struct desc **ret);
 

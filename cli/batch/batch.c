@@ -168,9 +168,9 @@ refuse_unknown(const struct batch *b)
 static int
 read_half_price(struct batch *b, char wait[32])
 {
-	PGresult	*res = db_query(b->cli, "SELECT wait_s, is_default FROM "
-			    "payonce.batch_queue WHERE kind = $1 AND provider IS "
-			    "NOT NULL", 1, &b->kind);
+	PGresult	*res = db_query(b->cli, "SELECT wait_s, is_default "
+			    "FROM payonce.batch_queue WHERE kind = $1 AND "
+			    "provider IS NOT NULL", 1, &b->kind);
 	const bool	 is_possible = PQntuples(res) > 0;
 
 	if (res == NULL)
@@ -181,10 +181,10 @@ read_half_price(struct batch *b, char wait[32])
 	PQclear(res);
 	if (is_possible || !b->is_half_price)
 		return 0;
-	cli_fail(b->cli, "leave out --half-price; it needs a provider file with "
-	    "a section batch { }, such as openai_chat, anthropic or gemini",
-	    "%s%s has no vendor batches", b->kind != NULL ? "the kind " : "a job",
-	    b->kind != NULL ? b->kind : "");
+	cli_fail(b->cli, "leave out --half-price; it needs a provider file "
+	    "with a section batch { }, such as openai_chat or anthropic",
+	    "%s%s has no vendor batches", b->kind != NULL ? "the kind " :
+	    "a job of steps", b->kind != NULL ? b->kind : "");
 	return EXIT_CODE_FAILED;
 }
 
@@ -235,8 +235,8 @@ plan(struct batch *b, struct quote *q)
 	(void)fprintf(out, "to buy  %s\n", q->tasks > 0 ? quote_text(q, text) :
 	    "nothing new");
 	if (wait[0] != '\0' && q->tasks > 0)
-		(void)fprintf(out, "        in vendor batches, which may take %s\n"
-		    "        at full price: %s\n", wait, full);
+		(void)fprintf(out, "        in vendor batches, which may take "
+		    "%s\n        at full price: %s\n", wait, full);
 	(void)fflush(out);
 	return 0;
 }
@@ -262,9 +262,10 @@ end_job(struct batch *b, bool is_detached)
 	if (!is_detached && collect_begin(b) != 0)
 		return EXIT_CODE_FAILED;
 	return execute(b->cli, "SELECT payonce.batch_expect($1, $2, nullif($3, "
-	    "'')::json), payonce.batch_end($1), payonce.batch_half_price($1, $4, "
-	    "$5)", 5, (const char *[]){ b->job, p->text != NULL ? "true" : "false",
-	    buf_text(&p->schema), b->kind, b->is_half_price ? "true" : "false" });
+	    "'')::json), payonce.batch_end($1), "
+	    "payonce.batch_half_price($1, $4, $5)", 5, (const char *[]){ b->job,
+	    p->text != NULL ? "true" : "false", buf_text(&p->schema), b->kind,
+	    b->is_half_price ? "true" : "false" });
 }
 
 /* After an error the transaction is rolled back when the connection closes. */

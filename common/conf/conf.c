@@ -494,9 +494,9 @@ read_kind(struct parse *p, cfg_t *sec, const struct conf *conf,
 	check_provider(p, sec, conf, k);
 	k->is_half_price = read_yes(p, sec, "half_price", false);
 	if (k->is_half_price && conf_carrier(conf, k) == NULL)
-		problem_add(p->problems, p->path, k->line, "kind %s: half_price: "
-		    "expected a provider with a section batch { }, and a name of "
-		    "at most 51 characters", name);
+		problem_add(p->problems, p->path, k->line, "kind %s: "
+		    "half_price: expected a provider with a section batch { }, "
+		    "and a name of at most 51 characters", name);
 }
 
 /*

@@ -68,7 +68,7 @@ struct conf_budget {
 struct conf_provider {
 	struct desc	*desc;		/* overrides and like are merged */
 	struct provider	*provider;	/* compiled */
-	struct conf_provider *carrier;	/* NAME.batch, borrowing both; or NULL */
+	struct conf_provider *carrier;	/* NAME.batch, or NULL */
 };
 
 /* Where they listen unless somebody says more. */

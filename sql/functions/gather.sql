@@ -222,7 +222,7 @@ BEGIN
 	IF c.is_marked OR (c.provider LIKE '%.batch') IS NOT TRUE THEN
 		RETURN c;
 	END IF;
-	SELECT json_build_object('rows', json_agg(json_build_object('n', r.n,
+	SELECT json_build_object('rows', json_agg(json_build_object('task', t.id,
 		'input', CASE WHEN t.sent_input IS NOT NULL
 		THEN payonce.worker_input(t.input, t.sent_input, t.input_json)
 		ELSE coalesce(t.input_json::text, t.input::text) END,

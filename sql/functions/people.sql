@@ -268,6 +268,8 @@ BEGIN
 		PERFORM payonce.note_shared_ids(NULL, ARRAY[v.id]);
 	END IF;
 	PERFORM payonce.settle(NULL, ARRAY[v.id], NULL, true);
+	PERFORM payonce.follow(NULL, b) FROM payonce.vendor_batch b
+	  WHERE b.carrier = v.id AND CASE WHEN b.is_open THEN payonce.may_gather() END;
 	RETURN v_to::text;
 END $$;
 

@@ -249,7 +249,8 @@ build_write(struct super *super, const struct db_batch *batch,
 		put_report(&c, super, t);
 		put_true(&c, "is_carrier", t->kind->rows != NULL);
 		if (t->kind->rows != NULL)
-			ret->sql = "select * from payonce.write_carriers($1, $2)";
+			ret->sql = "select * from "
+			    "payonce.write_carriers($1, $2)";
 		end_change(&c);
 	}
 	if (c.err == 0)

@@ -81,7 +81,7 @@ room_of(struct super *super, const struct kind *k, bool is_expired)
 	return room < submit ? room : submit;
 }
 
-#define CLAIM(function)	"payonce." function "($1, $2, $3, $4, $5, $6, $7, $8, $9)"
+#define CLAIM(name)	"payonce." name "($1, $2, $3, $4, $5, $6, $7, $8, $9)"
 #define WITH_ROWS(call)	"select w.* from " call " c, payonce.with_rows(c) w"
 
 static const char *

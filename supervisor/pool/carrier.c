@@ -27,7 +27,8 @@ carrier_update(struct super *super, struct kind *k)
 	k->carrier_conf = (struct conf_kind){
 		.name = k->name, .provider = k->carrier_provider, .api = p,
 		.concurrency = (int)limits->open,
-		.submit_workers = SUBMIT_WORKERS, .sync_workers = SUBMIT_WORKERS,
+		.submit_workers = SUBMIT_WORKERS,
+		.sync_workers = SUBMIT_WORKERS,
 		.poll_deadline_s = carrier_deadline_s(p),
 		.timeout_s = rows->timeout_s, .breaker = rows->breaker,
 		.breaker_cooldown_s = rows->breaker_cooldown_s,

@@ -76,7 +76,7 @@ class Case(unittest.TestCase):
         processes.wait(lambda: list((site.top / "inject").glob(f"{point}.taken.*")), point)
 
     def resolve(self, *words):
-        site.host.payonce("resolve", self.carrier()["id"], *words, "--note", "a test")
+        site.host.payonce("resolve", self.carrier()["id"], *words, "--actor", "ann", "--note", "a test")
 
 
 class Plain(Case):
@@ -218,7 +218,7 @@ class Events(Case):
 class Crashes(Case):
     def test_worker_dies(self):
         for point in ("submit.assigned", "submit.intent", "submit.before_mark", "submit.sent",
-                      "submit.answered", "submit.receipt", "poll.part", "poll.saved", "poll.unloaded"):
+                      "submit.answered", "submit.receipt", "poll.done", "poll.saved", "poll.fetched"):
             with self.subTest(point):
                 self.fresh()
                 self.arm(point, "kill")

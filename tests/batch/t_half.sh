@@ -3,4 +3,9 @@
 set -u
 srcdir=${srcdir:-.}
 . "$srcdir/tests/lib/sandbox.sh"
+if [ -n "${PAYONCE_SDK_PYTHON:-}" ]; then
+	"$PAYONCE_SDK_PYTHON" -B "$srcdir/tests/batch/half_sdk.py" || exit 1
+else
+	echo "SKIP: PAYONCE_SDK_PYTHON is not set"
+fi
 python3 -B "$srcdir/tests/batch/half.py" "$@"

@@ -4,6 +4,7 @@ FULL_TESTS += tests/model/check_model.sh
 EXTRA_DIST += \
 	doc/internals/FAULTPOINTS.md \
 	tests/model/README.md \
+	tests/model/carrier.pml \
 	tests/model/check_model.sh \
 	tests/model/check_points.sh \
 	tests/model/forget.pml \

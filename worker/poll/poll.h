@@ -76,7 +76,7 @@ struct poll_task {
 	struct poll_stream	*stream;	/* NULL: none is open */
 	struct poll_verdict	*final;		/* from DONE on; else NULL */
 	struct fetch		*fetch;		/* from SAVED on */
-	struct unload		*unload;	/* of a vendor batch that ended */
+	struct unload		*unload;	/* of an ended vendor batch */
 	char			*answer;	/* for {poll:/pointer} */
 	char			*cost;		/* of the status answer */
 	char			*currency;

@@ -1,9 +1,9 @@
 /*
  * unload.c - a vendor batch has ended: its results go to its rows.
  *
- * All files are downloaded and their lines counted first, so that a row with two
- * lines gets neither.  The outcomes then go to the database in parts, each a
- * RESULT.  All of it may be repeated, since rows that have ended are skipped.
+ * All files are downloaded and their lines counted first, so that a row with
+ * two lines gets neither.  The outcomes then go to the database in parts, each
+ * a RESULT.  All of it may be repeated, since ended rows are skipped.
  */
 #include "worker/poll/poll.h"
 
@@ -22,6 +22,7 @@
 #define PART_BYTES	(1u << 20)
 #define OUTCOME_MAX	(LIM_JSON - PART_BYTES - LIM_SMALL)
 #define GRACE_MS	3600000		/* for the downloads */
+#define RESULT		"{\"output\":{},\"artifacts\":[]}"
 #define REMOVE_TRIES	3
 
 struct unload {
@@ -78,7 +79,7 @@ start_call(struct poll_task *t, enum http_use use, struct request *request,
 static int
 end_call(struct poll_task *t)
 {
-	const int	 status = t->call->code == CURLE_OK ? t->call->status : 0;
+	int	 status = t->call->code == CURLE_OK ? t->call->status : 0;
 
 	http_call_done(t->call);
 	mem_free(t->call);
@@ -123,7 +124,7 @@ next_line(struct poll_task *t, struct buf *clean)
 static void
 send_part(struct poll_task *t, const struct buf *part)
 {
-	INJECT("poll.part");
+	INJECT("poll.done");
 	poll_set_state(t, POLL_STATE_SAVING);
 	report_result(t->p->w, &t->job, buf_text(part), buf_left(part), NULL,
 	    NULL, -1);
@@ -141,7 +142,8 @@ fill_part(struct poll_task *t, struct buf *part)
 	buf_init(&clean, 0);
 	while (rc == 0 && buf_left(part) < PART_BYTES &&
 	    (row = next_line(t, &clean)) > 0)
-		if (t->unload->seen[row] == 1 && buf_left(&clean) < OUTCOME_MAX &&
+		if (t->unload->seen[row] == 1 &&
+		    buf_left(&clean) < OUTCOME_MAX &&
 		    (rc = carrier_read_line(t->p->w->provider, &ctx,
 		    jtext_of(&clean), part)) == PO_ENOENT)
 			rc = 0;
@@ -157,7 +159,7 @@ unload_next(struct poll_task *t)
 	int		 rc;
 
 	if (t->unload->is_sent) {
-		INJECT("poll.unloaded");
+		INJECT("poll.fetched");
 		remove_upload(t);
 		return;
 	}
@@ -243,7 +245,6 @@ on_removed(struct http_call *c, void *arg)
 static void
 remove_upload(struct poll_task *t)
 {
-	static const char		 result[] = "{\"output\":{},\"artifacts\":[]}";
 	const struct task_context	 ctx = context_of(t);
 	struct request			 request = { .url = NULL };
 
@@ -252,7 +253,7 @@ remove_upload(struct poll_task *t)
 	    start_call(t, HTTP_READ, &request, on_removed, NULL) == 0)
 		return;
 	poll_set_state(t, POLL_STATE_REPORTED);
-	report_done(t->p->w, &t->job, result, strlen(result), "0", NULL);
+	report_done(t->p->w, &t->job, RESULT, strlen(RESULT), "0", NULL);
 }
 
 static FILE *

@@ -53,7 +53,8 @@ static void
 try_next(struct submit *s)
 {
 	const struct provider	*p = s->w->provider;
-	const int64_t		 age_s = time(NULL) - s->job.marked_us / 1000000;
+	const int64_t		 age_s = time(NULL) -
+				    s->job.marked_us / 1000000;
 	struct task_context	 ctx;
 	struct request		 request = { .url = NULL };
 

@@ -13,6 +13,7 @@
 #include "common/mem.h"
 #include "common/text.h"
 #include "provider/carrier.h"
+#include "provider/json.h"
 #include "worker/file/input.h"
 
 #define FILE_MAX	(128u << 20)
@@ -32,7 +33,8 @@ static int
 put_row(struct submit *s, struct jtext row, size_t n, struct buf *out,
     char **ret_error)
 {
-	struct job		 j = { .task = s->job.task, .model = s->job.model };
+	struct job		 j = { .task = s->job.task,
+				    .model = s->job.model };
 	struct task_context	 ctx;
 	char			 own[LIM_ID];
 	int			 rc;
@@ -45,6 +47,7 @@ put_row(struct submit *s, struct jtext row, size_t n, struct buf *out,
 	if (rc == 0) {
 		job_context(&j, s->w, &ctx);
 		ctx.own_id = own;
+		ctx.task = json_count(jtext_child(row, "task"));
 		ctx.created_us = s->job.created_us;
 		rc = carrier_put_row(s->w->provider, &ctx, out, &s->bound,
 		    ret_error);
@@ -72,7 +75,8 @@ put_rows(struct submit *s, char between, struct buf *out, struct buf *refused)
 		char	*error = NULL;
 
 		if ((rc = put_row(s, row, ++n, out, &error)) == PO_EINVAL)
-			rc = carrier_put_refusal(n, "bad_input", error, refused);
+			rc = carrier_put_refusal(n, "bad_input", error,
+			    refused);
 		else if (rc == 0)
 			rc = buf_putc(out, between);
 		mem_free(error);

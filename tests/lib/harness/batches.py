@@ -42,19 +42,21 @@ class Batch:
         self.api, self.order, self.lines, self.path = api, order, lines, path
         self.id = f"batches/b{number}" if api == "gemini" else f"batch_{number}"
         self.created, self.state, self.plan, self.size = time.time(), "open", "", len(lines)
+        self.number = number
         self.headers: Any = None
         self.faults: list[Json] = []
         self.output: list[str] = []
         self.errors: list[str] = []
 
     def file(self, name: str, lines: list[str]) -> str | None:
-        return f"{name}-{self.id.replace('/', '-')}" if lines else None
+        return f"{name}{self.number}" if lines else None
 
     def view(self) -> Json:
         stamp = datetime.datetime.fromtimestamp(self.created, datetime.UTC).isoformat()
         is_open, good, bad = self.state == "open", len(self.output), len(self.errors)
         if self.api == "anthropic":
             return {"id": self.id, "type": "message_batch", "created_at": stamp, "expires_at": stamp,
+                    "results_url": None if is_open else f"/v1/messages/batches/{self.id}/results",
                     "processing_status": "in_progress" if is_open else "ended",
                     "request_counts": {"processing": self.size * is_open, "succeeded": good,
                                        "errored": bad, "canceled": 0, "expired": 0}}
@@ -164,12 +166,13 @@ class Batches:
             return 200, {"X-Goog-Upload-URL": f"{origin}{path}?upload_id=1"}, b""
         if path == "/upload/v1beta/files":
             self.files[name := f"files/f{next(self.numbers)}"] = body
-            return 200, {}, {"file": {"name": name}}
+            return 200, {"X-Goog-Upload-Status": "final"}, {"file": {"name": name}}
         if method == "POST" and path == "/files" and re.search(rb'"purpose"\r\n.*?batch', body, re.DOTALL):
             boundary = b"\r\n--" + headers["Content-Type"].partition("boundary=")[2].encode()
             part = next(p for p in body.split(boundary) if b"filename=" in p[:200])
             self.files[name := f"file-{next(self.numbers)}"] = part.partition(b"\r\n\r\n")[2]
-            return 200, {}, {"id": name, "object": "file", "purpose": "batch"}
+            return 200, {}, {"id": name, "object": "file", "purpose": "batch", "status": "processed",
+                             "bytes": len(self.files[name]), "created_at": 0, "filename": "rows.jsonl"}
         if method == "DELETE" and path.startswith("/files/"):
             found = self.files.pop(path[1:], None) or self.files.pop(path[7:], None)
             return 200 if found else 404, {}, {}
@@ -177,11 +180,11 @@ class Batches:
 
     def route(self, method: str, url: str, headers: Any, body: bytes, origin: str) -> Reply | None:
         path, _, query = url.partition("?")
-        path = path.removeprefix("/v1")
+        path = re.sub(r"^/v1(beta)?", "", path)
         if reply := self.upload(method, path, headers, body, origin):
             return reply
-        if found := re.search(r"/files/(out|err)-([\w-]+)(/content|:download)$", path):
-            batch = self.all[found[2].replace("-", "/")]
+        if found := re.search(r"/files/(out|err)(\d+)(/content|:download)$", path):
+            batch = self.all.get(f"batch_{found[2]}") or self.all[f"batches/b{found[2]}"]
             return 200, {}, "\n".join(batch.output if found[1] == "out" else batch.errors) + "\n"
         if path.endswith(":batchGenerateContent"):
             return self.create("gemini", json.loads(body), headers)
