@@ -7,6 +7,16 @@
 -- rotate, so that one bad request cannot keep the hold.
 -- Other holds are never probed, and parked tasks are not touched.
 
+-- Carriers (gather.sql) have the settings of their rows' kind.
+CREATE OR REPLACE FUNCTION payonce.configured_kind(p_kind text) RETURNS text
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN coalesce((SELECT q.kind FROM payonce.batch_queue q
+	    WHERE q.kind || '-vendor-batch' = p_kind), p_kind);
+END $$;
+
 CREATE OR REPLACE FUNCTION payonce.is_probed(p_reason text) RETURNS boolean
 LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -37,7 +47,7 @@ BEGIN
 		    THEN v_last + least(v_wait, '1 minute') END;
 	END IF;
 	SELECT k.breaker_cooldown_s INTO v_set FROM payonce.kind k
-	 WHERE k.kind = h.kind;
+	 WHERE k.kind = payonce.configured_kind(h.kind);
 	v_wait := CASE WHEN v_set IS NULL THEN least(v_wait, '10 minutes')
 	    ELSE nullif(v_set, 0) * 2 ^ least(h.failed_probes, 6)
 		* interval '1 second' END;
@@ -61,7 +71,7 @@ RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 BEGIN
 	RETURN h.reason = 'account' OR (h.reason = 'breaker' AND EXISTS (
-	    SELECT FROM payonce.kind k WHERE k.kind = h.kind
+	    SELECT FROM payonce.kind k WHERE k.kind = payonce.configured_kind(h.kind)
 	       AND k.breaker_probes_queue
 	       AND (k.breaker_cooldown_s IS NULL OR clock_timestamp() >= h.since
 		+ nullif(k.breaker_cooldown_s, 0) * interval '1 second')));
@@ -200,7 +210,7 @@ BEGIN
 		    AND NOT EXISTS (SELECT FROM payonce.generation_task t
 			WHERE t.kind = h.kind AND t.status = 'PENDING' AND t.due)
 		    AND EXISTS (SELECT FROM payonce.kind k
-			WHERE k.kind = h.kind AND k.provider IS NOT NULL) THEN
+			WHERE k.kind = payonce.configured_kind(h.kind) AND k.provider IS NOT NULL) THEN
 			PERFORM payonce.release_kind(h.kind, 'an empty queue');
 		END IF;
 	END LOOP;

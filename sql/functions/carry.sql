@@ -148,12 +148,13 @@ END $$;
 
 CREATE OR REPLACE FUNCTION payonce.end_rows_alike(p_host text, p_ids bigint[],
     p_line jsonb, p_actor text DEFAULT NULL)
-RETURNS void LANGUAGE sql SECURITY DEFINER
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
-	SELECT payonce.end_rows(p_host, jsonb_agg(jsonb_strip_nulls(p_line)
-	    || jsonb_build_object('task', a.id)), p_actor) FROM unnest(p_ids) a(id)
-$$;
+BEGIN
+	PERFORM payonce.end_rows(p_host, jsonb_agg(jsonb_strip_nulls(p_line)
+	    || jsonb_build_object('task', a.id)), p_actor) FROM unnest(p_ids) a(id);
+END $$;
 
 -- After a full queue or budget: wait for our other vendor batches, or else send
 -- p_rows at a time.
@@ -204,6 +205,12 @@ BEGIN
 	       LATERAL (SELECT b.tasks[(l->>'n')::int]) r(id)
 	 WHERE r.id = ANY (v_ids);
 	PERFORM payonce.end_rows(p_host, v_ended);
+	-- In commits that were lost, a waived host may have sent these rows again.
+	IF EXISTS (SELECT FROM payonce.generation_task c
+	    JOIN payonce.incarnation i ON i.noted_at > c.submit_started_at
+	    JOIN payonce.host h ON h.waived_at > i.noted_at WHERE c.id = b.carrier) THEN
+		RETURN true;
+	END IF;
 	PERFORM payonce.requeue_rows(p_host, v_unrun, 'batch_expired', 'released',
 	    p_is_canceled);
 	PERFORM payonce.requeue_rows(p_host, v_canceled, 'canceled_by_provider',

@@ -62,13 +62,23 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	v_ids	bigint[];
+	v_jobs	bigint[];
 BEGIN
 	WITH upd AS (
 		UPDATE payonce.generation_task t SET files_host = 'vendor batch'
 		 WHERE t.id = ANY (p_ids) AND CASE t.files_host
 			WHEN '' THEN payonce.wants_half_price(t) END
-		RETURNING t.id)
-	SELECT ARRAY(SELECT unnest(p_ids) EXCEPT SELECT u.id FROM upd u) INTO v_ids;
+		RETURNING t.id, t.job_id)
+	SELECT ARRAY(SELECT unnest(p_ids) EXCEPT SELECT u.id FROM upd u),
+	    ARRAY(SELECT u.job_id FROM upd u) INTO v_ids, v_jobs;
+	-- Retried rows must not trickle through the claims, one to a vendor batch.
+	UPDATE payonce.generation_task t SET files_host = 'vendor batch'
+	 WHERE t.id = ANY (ARRAY(SELECT w.id FROM payonce.job j
+		JOIN payonce.generation_task w ON w.job_id = j.id
+	       WHERE j.id = ANY (v_jobs) AND j.is_half_price AND CASE
+		WHEN w.status = 'PENDING' AND w.files_host = '' AND w.id <> ALL (v_ids)
+		THEN payonce.wants_half_price(w) END
+		 FOR NO KEY UPDATE OF w SKIP LOCKED));
 	RETURN v_ids;
 END $$;
 
@@ -337,5 +347,6 @@ BEGIN
 		    'OUTCOME_UNKNOWN', 'reason', 'batch_parked', 'detail', format('its '
 		    'vendor batch, task %s, may have been sent before a failover', c.id)));
 	END IF;
-	UPDATE payonce.vendor_batch v SET followed = NULL WHERE v.carrier = c.id;
+	UPDATE payonce.vendor_batch v
+	   SET followed = NULL, is_open = c.status <> 'CANCELED' WHERE v.carrier = c.id;
 END $$;

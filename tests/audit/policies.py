@@ -1,13 +1,15 @@
 """The audit's installation: budgets, retention and a standing decision, all at once."""
 
+import itertools
 import json
 import pathlib
 import subprocess
 from typing import Any
 
 from harness import installation
-from harness.history import tag_in
-from harness.vendor import VendorHandler
+from harness.batches import Batch, Batches, Reply
+from harness.history import describe, tag_in
+from harness.vendor import Generation, VendorHandler
 
 CONTENT_DAYS, TASK_DAYS = 20, 90
 DECIDED_KIND = "claude"
@@ -18,6 +20,40 @@ CAPPED_PRICE = (9 * 2.5 + CAPPED_TOKENS * 10) / 1e6
 DECIDED_TIMEOUT = 12
 REFUSAL = "this request is always refused"
 
+# A row's line, with its task's number for the bill.
+BATCH_LINES = {
+    "openai_chat": '{"custom_id":"{own}", "body":{"+":"{input}", "model":"{model}", "task":"{task}"}}',
+    "anthropic": '{"custom_id":"{own}", "params":{"+":"{input}", "model":"{model}", "task":"{task}"}}'}
+
+
+class BilledBatches(Batches):
+    """Rows are billed at the create, and most batches meet with some trouble."""
+
+    def __init__(self, vendor: Any) -> None:
+        super().__init__(self.bill)
+        self.vendor = vendor
+        self.fates = itertools.cycle(["lose", "expire", "", "full", "", "omit", ""])
+
+    def create(self, api: str, order: dict[str, Any], headers: Any) -> Reply:
+        self.plans.append(next(self.fates))
+        reply = super().create(api, order, headers)
+        for batch in self.all.values():
+            self.look(batch)
+        return reply
+
+    def bill(self, path: str, request: dict[str, Any], batch: Batch) -> dict[str, Any]:
+        made, history = Generation(next(self.vendor.numbers), path, request), self.vendor.history
+        history.add("charge", id=made.id, content=describe(made.text), tag=made.tag,
+                    host=batch.headers["x-api-key"] or batch.headers["Authorization"].split()[1],
+                    task=int(request["task"]))
+        history.add("responded", id=made.id)
+        if batch.plan == "omit" and tag_in(batch.lines[0].decode()) == made.tag:
+            history.add("dropped", tag=made.tag)
+        if batch.api == "openai":
+            return dict(VendorHandler.completion(None, made))
+        return {"stop_reason": "end_turn", "content": [{"type": "text", "text": made.text}],
+                "usage": {"input_tokens": 9, "output_tokens": 4}}
+
 
 class PolicyHandler(VendorHandler):
     """The word "refused" gets Anthropic's free 500, or an unexplained 403."""
@@ -26,6 +62,8 @@ class PolicyHandler(VendorHandler):
 
     def do_POST(self) -> None:
         self.data = super().body()
+        if self.server.batches.serve(self, self.data):
+            return None
         if b" refused" not in self.data:
             return super().do_POST()
         self.server.history.add("rejection", tag=tag_in(self.data.decode()),
@@ -33,6 +71,12 @@ class PolicyHandler(VendorHandler):
         status = 500 if self.path.endswith("/messages") else 403
         return self.reply(status, json.dumps({"type": "error", "error": {
             "type": "api_error", "message": REFUSAL}}).encode())
+
+    def do_GET(self) -> None:
+        if not self.server.batches.serve(self, b""):
+            super().do_GET()
+
+    do_DELETE = do_GET
 
     def completion(self, made: Any) -> dict[str, Any]:
         whole: dict[str, Any] = super().completion(made)
@@ -48,16 +92,24 @@ class Site(installation.Installation):
     """A release without text batches lacks the other features too, and runs without them."""
 
     def __init__(self, build: pathlib.Path, addresses: int, seconds: int) -> None:
-        self.is_wide = b"--prompt" in subprocess.run(
-            [build.resolve() / "payonce", "batch", "--help"], capture_output=True, check=False).stdout
+        self.help = subprocess.run([build.resolve() / "payonce", "batch", "--help"],
+                                   capture_output=True, check=False, text=True).stdout
+        self.is_wide = "--prompt" in self.help
         self.limit = round((4.5 + seconds // 10) * CAPPED_PRICE, 6)
         super().__init__(build, addresses=addresses)
         self.vendor.RequestHandlerClass = PolicyHandler
+        self.vendor.batches = BilledBatches(self.vendor)
+
+    def has(self, way: Any) -> bool:
+        return (self.is_wide or not way.is_recent) and way.flag in self.help
 
     def common_settings(self) -> str:
         settings: str = super().common_settings()
         if not self.is_wide:
             return settings
+        for provider, line in BATCH_LINES.items() if "--half-price" in self.help else ():
+            settings = settings.replace(f"provider {provider} {{", f"""provider {provider} {{
+                batch {{ line = '{line}'  interval = 0.3  find_for = {self.lease} }}""")
         before, name, after = settings.partition("provider anthropic {")
         settings = before + name + after.replace("submit {", f"submit {{ timeout = {DECIDED_TIMEOUT}", 1)
         return settings.replace(f"kind {DECIDED_KIND} {{", f"""kind {DECIDED_KIND} {{

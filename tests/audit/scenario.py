@@ -22,8 +22,11 @@ DEADLINE = 60
 ROWS = f"""SELECT id, kind, status, reason, detail, input, result, files_host, remote_request_id,
     extract(epoch FROM submit_started_at) AS marked, extract(epoch FROM parked_at) AS parked,
     ARRAY(SELECT parent FROM payonce.task_dep WHERE child = id) AS parents,
+    (SELECT max(substring(e.detail FROM 11)::bigint) FROM payonce.task_event e
+        WHERE e.task_id = t.id AND e.attempt = t.attempt AND e.detail ~ '^with task ') AS carrier,
     {OVER_BUDGET} AS is_over_budget
-    FROM payonce.generation_task t WHERE %s OR finished_at IS NULL ORDER BY id"""
+    FROM payonce.generation_task t WHERE (%s OR finished_at IS NULL)
+    AND (kind !~ '-vendor-batch$' OR status IN ('PENDING', 'RUNNING', 'SUBMITTED')) ORDER BY id"""
 TRANSITIONS = """SELECT t.id, t.kind, e.to_status AS status, e.reason, e.host,
     extract(epoch FROM e.at) AS logged,
     ARRAY(SELECT parent FROM payonce.task_dep WHERE child = t.id) AS parents
@@ -114,6 +117,7 @@ def watch_limits(site):
         for row in site.db.try_rows(f"""SELECT kind, lease_owner, count(*)
             FROM payonce.generation_task t JOIN payonce.lease l ON l.task_id = t.id
             WHERE l.expires_at > clock_timestamp() AND t.lease_expires_at = 'infinity'
+            AND kind !~ '-vendor-batch$'
             GROUP BY 1, 2 HAVING count(*) > {CONCURRENCY}""") or []:
             site.history.add("over_limit", **row)
         time.sleep(0.2)
@@ -204,7 +208,7 @@ def run(site, seed, names, seconds, sdk, density):
     history, chance = site.history, random.Random(seed)
     history.add("run", seed=seed, faults=sorted(names), seconds=seconds, lease=site.lease,
                 lanes=sorted({faults.FAULTS[name].lane for name in names}),
-                ways=[name for name, way in WAYS.items() if site.is_wide or not way.is_recent],
+                ways=[name for name, way in WAYS.items() if site.has(way)],
                 epoch=history.epoch, sdk=bool(sdk), density=density, **site.facts())
     site.create()
     traffic = Traffic(site, [clients.Client(site, None, "ann", sdk),

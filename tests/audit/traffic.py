@@ -23,7 +23,7 @@ class Traffic:
     def __init__(self, site, clients, chance):
         self.site, self.clients, self.chance = site, clients, chance
         self.tags = (f"tag{n}" for n in itertools.count(1))
-        self.mix = {name: way for name, way in WAYS.items() if site.is_wide or not way.is_recent}
+        self.mix = {name: way for name, way in WAYS.items() if site.has(way)}
         self.counts = collections.Counter()
         self.threads, self.old, self.ages, self.expired = [], [], [], []
         self.has_begun, self.is_closed, self.is_final = (threading.Event() for _ in range(3))

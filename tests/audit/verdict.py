@@ -507,7 +507,8 @@ def is_in_doubt(books, row):
     # The tasks whose workers were killed while they submitted them.
     hit = {task for fault in books.events["fault"] for task in fault.get("senders", [])}
     if books.of("dropped", tag) or any(
-            task == row["id"] or tag and books.owners.get(task) == tag for task in hit):
+            task in (row["id"], row.get("carrier")) or tag and books.owners.get(task) == tag
+            for task in hit):
         return True
     if books.of("charge", tag):
         return False

@@ -46,11 +46,15 @@ def text_row(call: Call, tag: str, row: dict[str, str] | None, top: pathlib.Path
     return clients.batch_row(call, tag, row, top, status)
 
 
-def by_text_batch(call: Call, order: Order) -> Any:
+def by_text_batch(call: Call, order: Order, *options: str) -> Any:
     try:
-        return clients.by_batch(call, order, ["--prompt", "{{prompt}}"], text_row)
+        return clients.by_batch(call, order, ["--prompt", "{{prompt}}", *options], text_row)
     finally:
         note_output(call, order, clients.batch_directory(call, order))
+
+
+def by_vendor_batch(call: Call, order: Order) -> Any:
+    return by_text_batch(call, order, "--half-price")
 
 
 def by_sampling(call: Call, order: Order) -> Answer:
@@ -110,6 +114,7 @@ class Way(NamedTuple):
     leave_share: float = 0  # of its callers that leave early
     is_batch: bool = False  # its rerun buys nothing, even after a purge
     is_recent: bool = False  # the releases before text batches do not have it
+    flag: str = ""  # of `payonce batch`, without which a release does not have it
     ages: tuple[int, ...] = (10, 30)  # in days, of the orders that precede the run
 
 
@@ -125,6 +130,8 @@ WAYS = {
                  ages=(10, 10, 10, 10, 30)),
     "text": Way(3, TEXT_KINDS, by_text_batch, 5, leave_share=0.25, is_batch=True, is_recent=True,
                 ages=(10, 30, 30, 100)),
+    "half": Way(4, TEXT_KINDS, by_vendor_batch, 5, leave_share=0.25, is_batch=True, is_recent=True,
+                flag="--half-price", ages=()),
     "samples": Way(4, TEXT_KINDS, by_sampling, key_share=0, is_recent=True, ages=()),
     "capped": Way(6, ["capped"], by_capped, is_recent=True, ages=()),
 }

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import unittest
 
-from half_rig import KINDS, Site, processes
+from half_rig import KINDS, SOURCES, Site, processes
 
 site = Site("interval = 0.1 gather = 1 max_rows = 4 find_for = 2")
 vendor, numbers = site.batches, itertools.count()
@@ -143,7 +143,7 @@ class Events(Case):
         processes.wait(lambda: self.statuses() == ["FAILED"] * 4, "the rows to follow")
         self.batch("--retry")
         self.assert_bought_once()
-        self.assertFalse(site.at_full_price & set(self.rows))
+        self.assertEqual([batch.size for batch in self.made()], [4])
 
     def test_full_queue(self):
         self.fresh(8)
@@ -306,6 +306,60 @@ class Failovers(Case):
         self.fail_over()
         self.batch()
         self.assert_bought_once()
+
+
+class Surroundings(Case):
+    def test_private_instance(self):
+        (site.work / "loopback.conf").write_text(site.providers())
+        (site.work / "key").write_text("key")
+        processes.give(site.work / "key").chmod(0o600)
+        words = [site.top / "bin/payonce", *site.command(
+            "openai_chat", self.name, self.rows, "--half-price", "--real-money", "--model", "gpt-4o",
+            "--state", site.work / "state", "--settings", site.work / "loopback.conf",
+            "--key-file", site.work / "key")]
+        vendor.is_held = True
+        process = processes.start(*words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        processes.wait(lambda: self.made() or process.poll() is not None, "the create")
+        process.send_signal(signal.SIGINT)
+        self.assertIn("run this command again", process.communicate()[0])
+        vendor.is_held = False
+        processes.run(*words)
+        self.assert_bought_once()
+        self.assertEqual([batch.state for batch in self.made()], ["done"])
+
+    def test_purge(self):
+        self.finish()
+        processes.wait(lambda: self.carrier()["status"] == "SUCCEEDED", "the carrier")
+        site.db.execute("SELECT payonce.expire_content(0, 0, false, %s, false)", self.tasks()[0]["id"] - 1)
+        self.assertEqual(self.tasks(), [])
+        self.finish()
+        carrier = self.carrier()["id"]
+        site.db.execute("SELECT payonce.expire_tasks(0, 0, false, %s, false)", carrier - 1)
+        self.assertEqual(site.db.rows("SELECT FROM payonce.vendor_batch WHERE carrier = %s", carrier), [])
+
+    def test_previous_release_leaves_them_alone(self):
+        built = subprocess.run([SOURCES / "tests/upgrade/build-release", "ba82f125"],
+                               stdout=subprocess.PIPE, text=True, check=False)
+        if built.returncode == 77:
+            return print("SKIP: the previous release cannot be built")
+        self.send()
+        site.host.kill()
+        old = site.start_release(pathlib.Path(built.stdout.strip()))
+        self.rows.append(f"{self.name}-late")
+        self.batch("--no-wait")
+        processes.wait(lambda: len(site.db.ask("SELECT FROM payonce.host_lease WHERE expires_at > now()")) == 1,
+                       "the first host's lease to end")
+        plain = site.db.execute("SELECT payonce.enqueue('chat', %s, run_at => now() + '3 s')",
+                                {"messages": ["row:plain"]})
+        processes.wait(lambda: site.db.ask("""SELECT FROM payonce.generation_task
+            WHERE id = %s AND status = 'SUCCEEDED'""", plain), "the old host to work")
+        self.assertEqual([(t["status"], t["lease_owner"]) for t in self.tasks()],
+                         [("SUBMITTED", "vendor batch")] * 4 + [("PENDING", None)])
+        site.host.start()
+        self.finish()
+        old.payonce("drain", "--retire")
+        old.supervisor.wait()
+        return None
 
 
 class Recordings(Case):

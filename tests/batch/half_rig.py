@@ -15,6 +15,7 @@ from harness.batches import Batch, Batches
 from harness.server import Handler, Server
 from talker import respond
 
+SOURCES = installation.SOURCES
 KINDS = {"chat": ("openai_chat", "gpt-4o"), "responses": ("openai", "gpt-4o"),
          "embed": ("openai_embeddings", "text-embedding-3-small"),
          "claude": ("anthropic", "claude-sonnet-4-5"), "gemini": ("gemini", "gemini-2.5-flash"),
@@ -65,7 +66,7 @@ class Site(installation.Installation):
     def open(self) -> None:
         self.create()
         for name in ["openai_compatible", *(provider for provider, _ in KINDS.values())]:
-            shutil.copy(installation.SOURCES / f"etc/providers.d/{name}.conf", self.top / "providers")
+            shutil.copy(SOURCES / f"etc/providers.d/{name}.conf", self.top / "providers")
         self.work = processes.directory(self.top / "work")
         self.host = self.add_host("one")
         processes.wait(lambda: self.db.rows("SELECT FROM payonce.kind"), "the kinds")
@@ -79,6 +80,24 @@ class Site(installation.Installation):
         processes.run(self.top / "bin/payonce", "-d", self.cluster.conninfo("postgres"), "migrate")
         self.db.execute("""CREATE ROLE gateway LOGIN IN ROLE payonce_gateway;
             CREATE ROLE service LOGIN IN ROLE payonce_supervisor, payonce_operator, payonce_app""")
+
+    def start_release(self, build: pathlib.Path) -> installation.Host:
+        """A host of an earlier release, which serves the kind chat."""
+        old, settings = processes.directory(self.top / "old"), self.settings
+        for path in build / "payonced", build / "payonce-worker", build / "payonce-gateway":
+            shutil.copy(path, old)
+        shutil.copy(build.parent / "etc/providers.d/openai_chat.conf", old)
+        self.settings = f"""database = "{self.cluster.conninfo("service")}"  lease = {self.lease}
+            worker_path = "{old}/payonce-worker"  providers = {{"{old}/*.conf"}}
+            provider openai_chat {{ base = "{self.server.url}/v1" }}
+            kind chat {{ provider = openai_chat model = "gpt-4o" }}"""
+        host, self.settings = installation.Host(self, "earlier"), settings
+        self.hosts.append(host)
+        with open(host.log, "a") as log:
+            host.supervisor = processes.start(old / "payonced", "-f", "-c", host.conf, stdout=log, stderr=log)
+        host.sessions.add(host.supervisor.pid)
+        host.wait_until_ready()
+        return host
 
     def command(self, kind: str, name: str, rows: list[str], *options: str) -> list[Any]:
         (self.work / f"{name}.csv").write_text("name,text\n" + "".join(f"{r},row:{r}\n" for r in rows))

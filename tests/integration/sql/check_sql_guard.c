@@ -349,7 +349,7 @@ START_TEST(search_path_is_pinned)
 	ck_assert_int_eq(unpinned, 0);
 	/*
 	 * SECURITY DEFINER: everything but triggers, what reads no table, and
-	 * price_of(), which is a part of its callers' queries.
+	 * price_of() and rows_of(), which are parts of their callers' queries.
 	 */
 	ck_assert_int_eq(pgtest_int(db, "SELECT count(*) FROM pg_proc WHERE"
 	    " pronamespace = 'payonce'::regnamespace AND NOT prosecdef AND"
@@ -359,7 +359,7 @@ START_TEST(search_path_is_pinned)
 	    "formula,token_estimate,is_barred,task_head,"
 	    "found_at,text_at,parse_json,keyword_fault,schema_fault,"
 	    "matches_regex,row_digest,batch_key,fold_case,respell,"
-	    "json_within,plain_meaning,"
+	    "json_within,plain_meaning,rows_of,"
 	    "run_job_key,run_print_of,run_n_of,is_unreached,"
 	    "run_key,run_of,amount,period_start,period_end,serves_from}')"),
 	    0);
