@@ -224,8 +224,8 @@ BEGIN
 		    'status', 'FAILED', 'reason', 'rejected', 'cost', 0,
 		    'detail', p_part->'detail'));
 	ELSE
-		PERFORM payonce.requeue_rows(p_host, v_ids, 'batch_' || (p_part->>'rest'),
-		    'released', p_is_canceled);
+		PERFORM payonce.requeue_rows(p_host, v_ids, CASE p_part->>'rest'
+		    WHEN 'full' THEN 'batch_full' ELSE 'batch_invalid' END, 'released', p_is_canceled);
 	END IF;
 	IF p_part->>'rest' = 'full' THEN
 		PERFORM payonce.narrow_queue(b, cardinality(b.tasks) / 2);

@@ -193,7 +193,8 @@ gather(struct receipts *r)
 			r->task = f.task;
 			r->attempt = f.attempt;
 			nbytes += f.result != NULL ? strlen(f.result) : 0;
-			nbytes += f.order != NULL ? strlen(f.order) : 0;
+			/* A carrier's order may restore a thousand rows. */
+			nbytes += f.order != NULL ? 16 * strlen(f.order) : 0;
 		}
 		receipt_facts_done(&f);
 	}

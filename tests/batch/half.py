@@ -313,7 +313,7 @@ class Surroundings(Case):
         (site.work / "loopback.conf").write_text(site.providers())
         (site.work / "key").write_text("key")
         processes.give(site.work / "key").chmod(0o600)
-        words = [site.top / "bin/payonce", *site.command(
+        words = [os.path.abspath("payonce"), *site.command(
             "openai_chat", self.name, self.rows, "--half-price", "--real-money", "--model", "gpt-4o",
             "--state", site.work / "state", "--settings", site.work / "loopback.conf",
             "--key-file", site.work / "key")]
