@@ -5,6 +5,7 @@ payonce_mock_SOURCES = \
 	mock/mock.h \
 	mock/mock_admin.c \
 	mock/mock_answer.c \
+	mock/mock_batch.c \
 	mock/mock_chat.c \
 	mock/mock_conn.c \
 	mock/mock_fal.c \

@@ -408,6 +408,9 @@ void	 openai_accepted(struct conn *, const struct row *, int status,
 void	 openai_error(struct conn *, int status, const char *text,
 	    const char *headers);
 
+/* mock_batch.c: false if the path, below OpenAI's base, is not for it */
+bool	 batch_route(struct conn *, const char *path);
+
 /* mock_chat.c */
 int	 chat_put(struct buf *, const struct row *);
 bool	 chat_route(struct conn *, const char *id);

@@ -259,6 +259,8 @@ openai_route(struct conn *conn)
 	if (strncmp(conn->req.path, response, strlen(response)) == 0 &&
 	    chat_route(conn, conn->req.path + strlen(response)))
 		return;
+	if (batch_route(conn, conn->req.path + strlen(OPENAI_ROOT)))
+		return;
 	openai_error(conn, 404, "there is nothing at this path", NULL);
 	answer_start(conn);
 }

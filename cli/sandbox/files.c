@@ -48,6 +48,7 @@ files_write_conf(struct site *s, int port)
 	const struct place	*p = &s->place;
 	static const char	 cost[] =
 				    "\tcost { price = \"1\"  url = {} }\n";
+	static const char	 batch[] = "\tbatch { interval = 1 }\n";
 	char			*more;
 	struct buf		 b;
 	int			 rc;
@@ -65,8 +66,8 @@ files_write_conf(struct site *s, int port)
 	conf_provider(port, &b, "replicate", "replicate/v1", "Bearer", cost);
 	/* The mock's tokens cost what the shipped file says. */
 	conf_provider(port, &b, "openai_image", "openai/v1", "Bearer", "");
-	conf_provider(port, &b, "openai_chat", "openai/v1", "Bearer", "");
-	conf_provider(port, &b, "openai", "openai/v1", "Bearer", "");
+	conf_provider(port, &b, "openai_chat", "openai/v1", "Bearer", batch);
+	conf_provider(port, &b, "openai", "openai/v1", "Bearer", batch);
 	(void)buf_puts(&b, "\n"
 	    "kind image  { provider = fal        "
 	    "model = \"fal-ai/flux/dev\"    "

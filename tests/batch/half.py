@@ -327,6 +327,16 @@ class Surroundings(Case):
         self.assert_bought_once()
         self.assertEqual([batch.state for batch in self.made()], ["done"])
 
+    def test_sandbox(self):
+        payonce, state = os.path.abspath("payonce"), site.work / "sandbox"
+        sandbox = processes.start(payonce, "sandbox", state, death="TERM", stdout=subprocess.PIPE, text=True)
+        self.addCleanup(lambda: (sandbox.terminate(), sandbox.communicate()))
+        next(line for line in sandbox.stdout if "ready" in line)
+        processes.run(payonce, "-c", state / "payonce.conf", *site.command(
+            "chat", self.name, self.rows, "--half-price", "--fields", "team:billing|tech"))
+        self.assertLessEqual({row["team"] for row in site.table(self.name, "answers.csv").values()},
+                             {"billing", "tech"})
+
     def test_purge(self):
         self.finish()
         processes.wait(lambda: self.carrier()["status"] == "SUCCEEDED", "the carrier")
