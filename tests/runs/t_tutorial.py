@@ -7,7 +7,7 @@ output, in order; "..." matches anything.  PAYONCE_PICTURES=DIR saves the tutori
 usage: t_tutorial.py [WHEEL|TARBALL [PEM]]
 
 The default is to install from a checkout.  With a certificate and key for 127.0.0.1, the vendor
-speaks TLS.
+speaks TLS.  tests/upgrade/manuals imports this file to follow the released tutorials.
 """
 
 import json
@@ -45,14 +45,20 @@ cd ~/download
 
 
 class Storyteller(Handler):
+    @classmethod
+    def employ(cls, site):
+        """Makes it the site's vendor."""
+        site.till.RequestHandlerClass, site.till.dir, site.till.bill = cls, site.dir, []
+
     def do_POST(self):
+        till, bill = self.server, self.server.bill
         request = json.loads(self.body())
         animal = re.search(r"about the (\w+)", request["messages"][0]["content"])[1]
         bill.append((animal, self.path, self.headers["Authorization"]))
         if animal in INTERRUPTED and bill.count(bill[-1]) == 1:
-            site.till.gate.clear()
-            (site.dir / "in-flight").touch()
-            site.till.gate.wait()
+            till.gate.clear()
+            (till.dir / "in-flight").touch()
+            till.gate.wait()
         self.reply(200, {
             "id": f"chatcmpl-{len(bill)}", "object": "chat.completion", "created": 1,
             "model": request["model"],
@@ -62,10 +68,10 @@ class Storyteller(Handler):
 
 
 class Terminal:
-    def __init__(self):
+    def __init__(self, site, python, venv="--without-pip"):
         self.shell = site.start("bash", USER="ann", PYTHONUNBUFFERED="1", PATH="/usr/bin:/bin",
                                 OPENAI_API_KEY=None, SDK=python, PIP_DISABLE_PIP_VERSION_CHECK=1,
-                                VENV="" if way == ".whl" else "--without-pip")
+                                VENV=venv)
         self.type(PRELUDE)
 
     def type(self, commands):
@@ -94,6 +100,12 @@ def expect(lines, output):
     assert re.search(f"(?m)^{pattern}", output), f"the tutorial shows:\n{lines}"
 
 
+def check_stories(site):
+    assert site.till.bill == [(animal, "/v1/chat/completions", "Bearer sk-your-key")
+                              for animal in ("fox", "owl", "elk", "bee", "bee")], site.till.bill
+    assert {path.stem: path.read_text() for path in site.dir.glob("stories/*.txt")} == STORIES
+
+
 def take_picture(console, name):
     assert PAGE.with_name(name).is_file() or pictures, f"doc/{name} is missing"
     if pictures:
@@ -102,7 +114,7 @@ def take_picture(console, name):
 
 
 def follow():
-    first, second = Terminal(), Terminal()
+    first, second = (Terminal(site, python, "--without-pip" * (way != ".whl")) for _ in range(2))
     output = console = None
     for language, block, picture in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$|^!\[.*?\]\((.*?)\)",
                                                PAGE.read_text()):
@@ -122,9 +134,7 @@ def follow():
             if terminal is second:
                 console = re.search(r"console +(\S+)", output)[1]
 
-    assert bill == [(animal, "/v1/chat/completions", "Bearer sk-your-key")
-                    for animal in ("fox", "owl", "elk", "bee", "bee")], bill
-    assert {path.stem: path.read_text() for path in site.dir.glob("stories/*.txt")} == STORIES
+    check_stories(site)
     assert not (site.state / "secrets/openai").exists()
     os.kill(processes.children(second.shell.pid)[0], signal.SIGINT)
     assert second.read()[1] == 0
@@ -139,23 +149,25 @@ def serve_tls(pem):
     site.environment["OPENAI_BASE_URL"] = f"https://127.0.0.1:{site.till.server_port}/v1"
 
 
-if not os.access(python := os.environ.get("PAYONCE_SDK_PYTHON", ""), os.X_OK):
-    print("SKIP: PAYONCE_SDK_PYTHON names no Python")
-    sys.exit(77)
-pictures, bill, bundle = os.environ.get("PAYONCE_PICTURES"), [], sys.argv[1:2]
-way = next(way for way in WAYS if (bundle or WAYS[-1:])[0].endswith(way))
-site = home.Home(binaries="/none" if bundle else None)
-try:
-    signal.signal(signal.SIGALRM, lambda *_: sys.exit("a command does not end"))
-    signal.alarm(600)
-    site.till.RequestHandlerClass = Storyteller
-    if sys.argv[2:]:
-        serve_tls(sys.argv[2])
-    processes.directory(site.dir / "download")
-    if bundle:
-        shutil.copy(bundle[0], site.dir / "download")
-    else:
-        site.write("download/quickstart", f"#!/bin/sh\nln -s {home.programs()} build\n").chmod(0o755)
-    follow()
-finally:
-    site.close()
+if __name__ == "__main__":
+    if not os.access(python := os.environ.get("PAYONCE_SDK_PYTHON", ""), os.X_OK):
+        print("SKIP: PAYONCE_SDK_PYTHON names no Python")
+        sys.exit(77)
+    pictures, bundle = os.environ.get("PAYONCE_PICTURES"), sys.argv[1:2]
+    way = next(way for way in WAYS if (bundle or WAYS[-1:])[0].endswith(way))
+    site = home.Home(binaries="/none" if bundle else None)
+    try:
+        signal.signal(signal.SIGALRM, lambda *_: sys.exit("a command does not end"))
+        signal.alarm(600)
+        Storyteller.employ(site)
+        if sys.argv[2:]:
+            serve_tls(sys.argv[2])
+        processes.directory(site.dir / "download")
+        if bundle:
+            shutil.copy(bundle[0], site.dir / "download")
+        else:
+            site.write("download/quickstart",
+                       f"#!/bin/sh\nln -s {home.programs()} build\n").chmod(0o755)
+        follow()
+    finally:
+        site.close()

@@ -1,5 +1,6 @@
 """Runs released examples.  Each function gets a Machine and the blocks that its patterns find."""
 
+import contextlib
 import csv
 import json
 import pathlib
@@ -130,7 +131,8 @@ def job_file(m, job, command):
 @example("payonce job etc/examples/film.json")
 def shipped_job(m, text):
     m.start()
-    has(m.sh(text), r"clip.mp4" if "show" in text else r"^all +3 +\$0.5")
+    has(m.sh(text), r"clip.mp4" if "show" in text else r"^all +3 +\$0.5" if "cost" in text
+        else r"^4 of 4 done\n\$0.53 spent")
     check_film(m)
 
 
@@ -166,7 +168,7 @@ def batch_with_photos(m, command, sheet):
     same([len(task["attachments"]) for task in m.tasks()], [1, 1])
 
 
-@example("--real-money", r"\Aname,prompt,image_url")
+@example("^payonce batch .*--real-money", r"\Aname,prompt,image_url")
 def batch_without_a_service(m, command, sheet):
     write_sheet(m, sheet)
     m.write("loopback.conf", f"""provider fal {{
@@ -178,6 +180,22 @@ def batch_without_a_service(m, command, sheet):
     m.at_terminal(f"unset PAYONCE_CONF\n{command.strip()} --settings loopback.conf\n", "no yes")
     check_batch(m, ["SKU-0001", "SKU-0002"])
     same({row["model"] for row in m.charges()}, {"fal-ai/flux/dev/image-to-image"})
+
+
+@example("tickets.csv --out", r"\A--set ")
+def batch_of_texts(m, command, settings):
+    m.start('kind chat { provider = openai_chat  model = "gpt-4o" }')
+    m.write("tickets.csv", "Ticket Text,Owner\nIt is broken,ann\n")
+    for more in "", "", settings:
+        m.at_terminal(f"{command.strip()} {more}", "yes")
+        with open(m.dir / "triaged/answers.csv", encoding="utf-8-sig") as file:
+            [row] = csv.DictReader(file)
+        has(f"{row['Owner']} {row['team']} {row['urgency']}", r"^ann (billing|tech) -?\d+$")
+    plain, changed = (body for _, body in m.vendors.requests("/chat/completions"))
+    del plain["metadata"], changed["metadata"]  # It has the task's own id.
+    same(plain["messages"], [{"role": "user", "content": "Classify: It is broken"}])
+    same(changed, plain | {"service_tier": "flex", "temperature": 0,
+                           "generationConfig": {"maxOutputTokens": 200}})
 
 
 @example(r"Describe \{\{product")
@@ -203,17 +221,27 @@ def batch_of_jobs(m, template):
     same(len(m.charges()), 2)
 
 
-@example(r"\Abuild/payonce sandbox", r"\Aexport PATH=\$PWD/build")
-def sandbox(m, start, environment):
+SANDBOX = r"\Abuild/payonce sandbox", r"\Aexport PATH=\$PWD/build"
+
+
+@contextlib.contextmanager
+def in_sandbox(m, start, environment):
+    """Yields a function that runs a script in the second terminal."""
     (m.dir / "build").symlink_to(m.build)
     process = m.spawn("exec " + start.replace("/tmp/payonce", "$PWD/box"))
     try:
         processes.wait(lambda: "\nready\n" in (m.dir / "log").read_text(), "the sandbox")
-        m.sh(environment.replace("/tmp/payonce", "$PWD/box") + "payonce enqueue image {} --wait")
-        has((m.dir / "box/ledger.jsonl").read_text(), '"charged":"0.03"')
+        yield lambda script: m.sh(environment.replace("/tmp/payonce", "$PWD/box") + script)
     finally:
         process.terminate()
         process.wait()
+
+
+@example(*SANDBOX)
+def sandbox(m, *texts):
+    with in_sandbox(m, *texts) as sh:
+        sh("payonce enqueue image {} --wait")
+        has((m.dir / "box/ledger.jsonl").read_text(), '"charged":"0.03"')
 
 
 # --- the gateway and the task API --------------------------------------------------------------
@@ -301,7 +329,7 @@ def callbacks(m, text):
 # --- events ------------------------------------------------------------------------------------
 
 
-@example("^webhook shop")
+@example("^webhook shop .*events")
 def webhook(m, text):
     settings, secret = text.split("\n\n")
     m.sh("cd secrets\n" + secret)
@@ -329,7 +357,7 @@ def alert(m, text):
 # --- configuration and provider files ----------------------------------------------------------
 
 
-@example(r"\Adatabase +=", r"\Aprovider fal \{")
+@example(r"\Adatabase += .host=/run", r"\Aprovider fal \{")
 def configuration(m, whole, provider):
     # No release shipped the provider of this kind.
     m.start(re.sub(r"kind speech .*openai_speech.*", "", whole) + provider * ("price" not in whole))
@@ -406,9 +434,13 @@ def local_model(m, text):
 
 
 @example("maybe_billed")
-def free_refusals(m, text):
+def billed_refusals(m, text):
     m.start(text + "kind chat { provider = mistral  model = m1 }")
     number = m.enqueue("chat", {"messages": [], "mock": {"submit": "status:429", "retry_after": 1}})
+    if "429" in text:
+        m.task(number, "FAILED")
+        same(len(m.vendors.requests("/chat/completions")), 1)
+        return
     processes.wait(lambda: len(m.vendors.requests("/chat/completions")) > 1, "a second request")
     same((m.task(number, "PENDING", "RUNNING")["finished_at"], m.charges()), (None, []))
 
@@ -425,7 +457,8 @@ def tried(m, provider, model, request, answer, stage="submit"):
 @example("^provider azure_openai")
 def own_token_rates(m, text):
     m.configure(text)
-    for tokens, tier, cost in (1000, "default", 0.012), (1000, "flex", 0.006), (300000, "", 1.215):
+    flex = [(1000, "flex", 0.006)] * ("tier=flex" in text)
+    for tokens, tier, cost in (1000, "default", 0.012), *flex, (300000, "", 1.215):
         answer = {"id": "r", "status": "completed", "service_tier": tier, "output": [],
                   "usage": {"input_tokens": tokens, "output_tokens": 1000}}
         same(float(tried(m, "azure_openai", "an-alias", {}, answer, "poll")["cost"]), cost)
@@ -445,15 +478,24 @@ def own_bound(m, text):
     same(float(tried(m, "xai", "m1", {"duration": 10}, {"request_id": "r"})["bound"]), 1.2)
 
 
-@example("^payonce reconcile")
+@example(r"\Apayonce prices +#")
 def money_commands(m, text):
+    check_money(m, *text.splitlines())
+
+
+@example(r"\Apayonce budget --customer", r"\Apayonce cost --month", r"\Apayonce reconcile")
+def money_commands_apart(m, *commands):
+    check_money(m, "payonce prices", *commands)
+
+
+def check_money(m, *commands):
     m.start()
     task = m.buy("image", None, ", customer => 'bolt'")
     m.db.execute("UPDATE payonce.spend_day SET day = day - interval '1 month'")
     m.write("billing-events.json", json.dumps({"billing_events": [
         {"request_id": task["remote_request_id"], "endpoint_id": task["model"],
          "timestamp": task["submitted_at"], "cost_estimate_nano_usd": 30000000}]}))
-    prices, limit, cost, reconcile = (m.sh(line) for line in text.splitlines())
+    prices, limit, cost, reconcile = map(m.sh, commands)
     has(prices, "gpt-image-2: priced", "out=30/M")
     has(limit + m.sh("payonce budget --customer bolt"), r"\$50\.00")
     has(cost, r"^bolt,.*0\.03")
@@ -490,7 +532,7 @@ def daily_commands(m, text):
     same(len(m.charges()), 2)
 
 
-@example(r"\Apayonce parked$")
+@example(r"\Apayonce parked\npayonce resolve")
 def resolve_by_filter(m, text):
     m.start()
     before = m.park()

@@ -59,9 +59,9 @@ class Machine:
             # The mock's unit costs 1.
             text = text.replace("list  = fal", 'list = fal  price = "1"')
             (self.top / f"providers/{name}.conf").write_text(self.to_loopback(text))
-        for name in "film.json", "render", "shop.py", "shop.sql":
-            path = self.top / "examples" / name
-            path.write_text(released.git("show", f"f4d989e:etc/examples/{name}"))
+        for name in "film.json", "render", "shop.py", "shop.sql", "draw":
+            path, release = self.top / "examples" / name, "ba82f125" if name == "draw" else "f4d989e"
+            path.write_text(released.git("show", f"{release}:etc/examples/{name}"))
             path.chmod(0o755)
 
     def to_loopback(self, text):
@@ -89,6 +89,7 @@ class Machine:
             ("/var/lib/payonce", f"{self.dir}/state"),
             ("/run/payonce", f"{self.dir}/run"),
             ('user         = "payonce"', f'user = "{USER}"'),
+            ("user = payonce\n", f'user = "{USER}"\n'),
         ]:
             text = text.replace(theirs, ours)
         return text
@@ -124,7 +125,7 @@ class Machine:
         processes.give(path).write_text(text)
         return path
 
-    def configure(self, text=""):
+    def configure(self, text="", kinds=KINDS):
         """The text, and the usual settings and kinds that it does not have."""
         usual = {
             "database": '= "host=/run/postgresql dbname=payonce"',
@@ -135,7 +136,7 @@ class Machine:
             "worker_path": f'= "{self.build}/payonce-worker"',
             "lease": "= 20",  # An adopted task waits for the next renewal.
             "gateway": "{ }",
-        } | {f"kind {name}": f"{{ {keys} }}" for name, keys in KINDS.items()}
+        } | {f"kind {name}": f"{{ {keys} }}" for name, keys in kinds.items()}
         for key, value in usual.items():
             if not re.search(rf"(?m)^{key}\b", text):
                 text = f"{key} {value}\n{text}"
@@ -225,7 +226,8 @@ class Machine:
         self.db.execute("SELECT setval(pg_get_serial_sequence('payonce.generation_task', 'id'),"
                         " %s, false)", number)
 
-    def age(self, task):
+    def age(self, task, days=100):
         self.db.execute("""SET session_replication_role = replica; UPDATE payonce.generation_task
-            SET created_at = now() - interval '100 days', finished_at = now() - interval '100 days'
-            WHERE id = %s; RESET session_replication_role""", task["id"])
+            SET created_at = now() - %s::interval, finished_at = now() - %s::interval
+            WHERE id = %s; RESET session_replication_role""",
+                        f"{days} days", f"{days} days", task["id"])

@@ -6,7 +6,7 @@ import re
 import subprocess
 import textwrap
 
-RELEASES = "6937d36", "f4d989e", "b7da2d4"
+RELEASES = "6937d36", "f4d989e", "b7da2d4", "ba82f125"
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MARKDOWN = re.compile(r"(?ms)^ *```[^\n]*\n(.*?)^ *```|(?<=\n\n)((?: {4}[^\n]*\n|\n(?= {4}))+)")
 ROFF = re.compile(r"(?ms)^\.(?:EX|nf)\n(.*?)^\.(?:EE|fi)")
@@ -46,7 +46,14 @@ def examples():
     return found
 
 
+def is_page(pattern):
+    return pattern.partition(":")[0] in RELEASES
+
+
 def matching(pattern):
+    """The blocks that a pattern finds.  RELEASE:PATH finds all blocks of that page."""
+    if is_page(pattern):
+        return [text for text, pages in examples().items() if pattern in pages]
     found = [text for text in examples() if re.search(pattern, text, re.MULTILINE)]
     assert found, f"no released example matches {pattern}"
     return found

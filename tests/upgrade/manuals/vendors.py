@@ -10,6 +10,11 @@ from harness.vendor import PNG
 
 PRICES = [{"id": "openai", "name": "OpenAI", "models": [
     {"id": "new-1", "match": {"equals": "new-1"}, "prices": {"input_mtok": 3, "output_mtok": 7}}]}]
+# At the price of gpt-4o, this response costs $0.04.
+FOUR_CENTS = {"id": "c1", "object": "chat.completion", "model": "gpt-4o",
+              "usage": {"prompt_tokens": 0, "completion_tokens": 4000},
+              "choices": [{"index": 0, "finish_reason": "stop",
+                           "message": {"role": "assistant", "content": "done"}}]}
 TO_MOCK = {"/v1/models/pricing/estimate": "/prepare/quote",
            "/storage/upload/initiate": "/prepare/upload"}
 
@@ -36,6 +41,8 @@ class VendorsHandler(Handler):
             "/acme/speech": {"id": "s1"},
             "/acme/speech/s1": {"state": "done"},
         }
+        if server.is_flat and url.path == "/v1/chat/completions":
+            return self.reply(200, FOUR_CENTS)
         if url.path in own:
             return self.reply(200, own[url.path])
         if url.path in ("/acme/file", "/acme/speech/s1/audio"):
@@ -62,7 +69,7 @@ class Vendors(Server):
         self.start()
 
     def reset(self):
-        self.seen, self.fal_requests, self.unit_price = [], [], 1
+        self.seen, self.fal_requests, self.unit_price, self.is_flat = [], [], 1, False
 
     def requests(self, path):
         """The headers and bodies of the requests whose path ends so."""

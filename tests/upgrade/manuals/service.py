@@ -1,0 +1,115 @@
+"""Released examples of a service for a team: whole configurations, client keys and retention."""
+
+from harness import processes
+
+from .examples import CHAT, example, file_of, has, same, task_of
+
+
+def with_two_servers(m, text):
+    """The first server is down.  Both are socket directories, so that no name is looked up."""
+    assert "host=db1,db2 " in text
+    return text.replace("db1,db2", f"{m.dir},{m.cluster.link} user=postgres")
+
+
+def bearer(printed):
+    return {"Authorization": "Bearer " + printed.split(": ")[1].split()[0]}
+
+
+def chat(m, headers=(), **members):
+    return m.get("/v1/chat/completions", CHAT | {"max_tokens": 10} | members, headers)
+
+
+@example(r"\Auser = payonce\ngateway")
+def one_machine(m, text):
+    console = f"127.0.0.1:{processes.free_port()}"
+    m.configure(text.replace("console {", f'console {{ listen = "{console}"'), kinds={})
+    password = m.sh("payonce console --add ann").split(": ")[1].split()[0]
+    m.start()
+    same(task_of(m, chat(m))["kind"], "chat")
+    same(chat(m, max_tokens=6000000)[0], 402)
+    same([headers["Authorization"] for headers, _ in m.vendors.requests("/chat/completions")],
+         ["Bearer key-of-openai"])
+    has(m.sh("payonce budget"), r"^all .*\$50\.00")
+    has(m.sh(f"curl -fsSL --retry 60 --retry-delay 1 --retry-connrefused -u ann:{password} "
+             f"http://{console}/live"), "chat")
+
+
+@example(r"\Auser = payonce\ndatabase")
+def several_hosts(m, text):
+    bucket = "https://s3.eu-central-1.amazonaws.com/films/payonce"
+    assert bucket in text
+    m.write("pgpass", "")
+    m.write("secrets/store", "id:secret")
+    m.write("secrets/webhook-shop", "whsec_" + "A" * 43 + "=")
+    text = with_two_servers(m, text).replace(bucket, m.store.url).replace("=pay ", "=payonce ")
+    # The example relies on the shipped price, which the machine's provider file replaces.
+    m.configure(text + "provider fal { cost { price = {} } }", kinds={})
+    m.start()
+    task = m.buy("image", None, ", customer => 'acme'")
+    processes.wait(lambda: file_of(task).read_bytes() in m.store.objects.values(), "the upload")
+    processes.wait(lambda: any(event["type"] == "task.succeeded" for _, event in
+                               m.vendors.requests("/hooks/payonce")), "the event")
+    has(m.sh("payonce budget --customer acme"), r"\$20\.00")
+    same(len(m.charges()), 1)
+
+
+@example(r'\Adatabase = "host=db1')
+def primary_and_standby(m, text):
+    m.start(with_two_servers(m, text).replace(" user=payonce", ""))
+    m.buy("image")
+    same(len(m.charges()), 1)
+
+
+@example(r"\Abudget member")
+def limit_for_each_customer(m, text):
+    m.start(text + "kind chat { provider = openai_chat }")
+    acme, bolt = ({"x-payonce-customer": name} for name in ("acme", "bolt"))
+    same(chat(m, acme, model="unlisted")[0], 200)
+    has(m.sh("payonce budget --customer acme"), r"\$20\.00", r"\$0\.05\b")
+    # These requests may cost $21 and $19.
+    same([chat(m, bolt, max_tokens=tokens)[0] for tokens in (2100000, 1900000)], [402, 200])
+    same(len(m.vendors.requests("/chat/completions")), 2)
+
+
+@example(r"\Asudo payonce setup openai")
+def gateway_of_a_team(m, text):
+    """The first line creates a system user; tests/integration/cli/t_setup.sh runs that verb."""
+    _, add, serve = (line.removeprefix("sudo ").partition("#")[0] for line in text.splitlines())
+    m.configure("kind chat { provider = openai_chat  concurrency = 64 }")
+    m.write("payonce.conf", "".join(line for line in m.conf.read_text().splitlines(True)
+                                    if not line.startswith("gateway")))
+    m.spawn("exec payonced -f")
+    processes.wait(lambda: " alive," in m.sh("payonce status || true"), "the host")
+    key = bearer(m.sh(add))
+    m.spawn(f"exec {serve} --listen 127.0.0.1:8790")
+    processes.wait(lambda: m.get("/readyz")[0] == 200, "the gateway")
+    same(task_of(m, chat(m, key))["customer"], "ann")
+    same((chat(m)[0], chat(m, key, max_tokens=2100000)[0]), (401, 402))
+    same(len(m.vendors.requests("/chat/completions")), 1)
+
+
+@example(r"\Apayonce gateway --remove")
+def revoked_key(m, text):
+    m.configure("kind chat { provider = openai_chat }")
+    shop, other = (bearer(m.sh(f"payonce gateway --add {name}")) for name in ("shop", "other"))
+    m.start()
+    same(chat(m, shop)[0], 200)
+    m.sh(text)
+    processes.wait(lambda: m.get("/payonce/v1/tasks/1", None, shop)[0] == 401, "the reload")
+    same((chat(m, shop)[0], chat(m, other)[0]), (401, 200))
+    same(len(m.vendors.requests("/chat/completions")), 2)
+
+
+@example(r"\Aretain \{")
+def retention(m, text):
+    m.start()
+    old, erased, young = (m.buy("image") for _ in range(3))
+    m.age(old)
+    m.age(erased, 8)
+    m.age(young, 6)
+    m.configure(text)
+    m.sh("payonce reload")
+    processes.wait(lambda: [(t["id"], t["input"] == {}) for t in m.tasks()] == [(2, True), (3, False)]
+                   and not file_of(old).exists() and not file_of(erased).exists(), "the purge")
+    assert file_of(young).exists()
+    has(m.sh("payonce cost"), r"\$0\.09")
