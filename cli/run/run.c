@@ -25,7 +25,10 @@
 
 enum { KEY_MAX = 4096, START_MS = 5000, OWN_START_MS = 60000, TICK_MS = 20 };
 
-/* Without client keys any key will do, but each is another client. */
+/*
+ * Without client keys any key will do, but each is another client.
+ * run_job_key() in SQL knows this one.
+ */
 #define DEFAULT_KEY	"payonce-run"
 
 static bool

@@ -11,10 +11,27 @@ SELECT j.id AS job_id, split_part(j.dedupe_key, ' ', 2) AS client,
     substring(j.dedupe_key FROM '^payonce-run [^ ]+ (.+)') AS name, j.created_at
   FROM payonce.job j WHERE j.dedupe_key LIKE 'payonce-run %';
 
+-- Without client keys, a client is the digest of its whole header.  SDKs send the
+-- default key of `payonce run` under several schemes, and all must come under the
+-- run's limit.  A run that 0.4 has stored under another scheme stays there.
 CREATE OR REPLACE FUNCTION payonce.run_job_key(p_client text, p_name text)
-RETURNS text LANGUAGE sql IMMUTABLE AS $$
-	SELECT 'payonce-run ' || p_client || ' ' || p_name
-$$;
+RETURNS text LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_key	text := 'payonce-run ' || p_client || ' ' || p_name;
+BEGIN
+	IF p_client IN (left(encode(sha256('payonce-run'), 'hex'), 12),
+	    left(encode(sha256('Key payonce-run'), 'hex'), 12),
+	    left(encode(sha256('Token payonce-run'), 'hex'), 12)) THEN
+		IF NOT EXISTS (SELECT FROM payonce.job j
+		    WHERE j.dedupe_key = v_key) THEN
+			RETURN 'payonce-run ' || left(encode(sha256(
+			    'Bearer payonce-run'), 'hex'), 12) || ' ' || p_name;
+		END IF;
+	END IF;
+	RETURN v_key;
+END $$;
 
 CREATE OR REPLACE FUNCTION payonce.run_key(p_run text, p_print text, p_n int)
 RETURNS text LANGUAGE sql IMMUTABLE AS $$
@@ -473,5 +490,6 @@ AS $$
 BEGIN
 	DELETE FROM payonce.run_upload u
 	 WHERE u.object = p_object AND EXISTS (SELECT FROM payonce.run r
-		WHERE r.job_id = u.job_id AND r.client = p_client);
+		WHERE r.job_id = u.job_id AND payonce.run_job_key(r.client, r.name)
+		    = payonce.run_job_key(p_client, r.name));
 END $$;

@@ -360,7 +360,7 @@ START_TEST(search_path_is_pinned)
 	    "found_at,text_at,parse_json,keyword_fault,schema_fault,"
 	    "matches_regex,row_digest,batch_key,fold_case,respell,"
 	    "json_within,plain_meaning,rows_of,"
-	    "run_job_key,run_print_of,run_n_of,is_unreached,"
+	    "run_print_of,run_n_of,is_unreached,"
 	    "run_key,run_of,amount,period_start,period_end,serves_from}')"),
 	    0);
 	ck_assert_int_eq(pgtest_int(db, "SELECT count(*) FROM pg_proc p WHERE"

@@ -144,9 +144,13 @@ def run_with_fal(m, text):
             [target]: init.headers[target].replace(/^https:..[^/]+/, "http://{m.mock}/fal") }} }});
         {text}.subscribe("fal-ai/flux/dev", {{ input: {{ prompt: "a fox" }}, pollInterval: 100 }})
         .then((result) => console.log("images:", result.data.images.length));""")
-    # Without client keys, "Key K" and "Bearer K" are two clients, so the summary misses the call.
-    for _ in range(2):
-        has(m.sh(f"payonce run open -- {node} draw.cjs"), "^images: 1$")
+    for counts in (0, 1), (1, 0):
+        output = m.sh(f"payonce run open -- {node} draw.cjs")
+        has(output, "^images: 1$")
+        same(tutorial.home.counts(output), counts)
+    for header in "x-api-key:", "Authorization: Key", "Authorization: Token":
+        has(m.sh("payonce run tight --limit 0.001 -- sh -c 'curl -si $PAYONCE_RUN_URL/fal/fal-ai/flux/dev"
+                 f""" -H "{header} $PAYONCE_KEY" --json {{}}'"""), r"^HTTP/1.1 402")
     same(len(m.charges()), 1)
     m.stop()
     key = m.sh("payonce gateway --add ann").split(": ")[1].split()[0]
