@@ -152,13 +152,18 @@ def run_with_fal(m, text):
         has(m.sh("payonce run tight --limit 0.001 -- sh -c 'curl -si $PAYONCE_RUN_URL/fal/fal-ai/flux/dev"
                  f""" -H "{header} $PAYONCE_KEY" --json {{}}'"""), r"^HTTP/1.1 402")
     same(len(m.charges()), 1)
+    # 0.4 stored a run under the digest of the whole header, and its calls must be found there.
+    job = m.db.execute("""SELECT payonce.run_job('payonce-run '
+        || left(encode(sha256('Key payonce-run'), 'hex'), 12) || ' former')""")
+    m.sh(f"payonce run former -- {node} draw.cjs")
+    same(str(m.tasks()[-1]["job_id"]), str(job))
     m.stop()
     key = m.sh("payonce gateway --add ann").split(": ")[1].split()[0]
     m.start()
     for counts in (0, 1), (1, 0):
         output = m.sh(f"PAYONCE_KEY={key} payonce run keyed -- {node} draw.cjs")
         has(output, "^images: 1$")
-        same((tutorial.home.counts(output), len(m.charges())), (counts, 2))
+        same((tutorial.home.counts(output), len(m.charges())), (counts, 3))
 
 
 @example(r"\Aexport OPENAI_API_KEY=\.\.\.", r"\A\$ payonce run")
