@@ -183,6 +183,13 @@ gather(struct receipts *r)
 			return err;
 		if (is_locked && f.task <= r->super->history.max_task_id)
 			r->nlocked++;
+		/*
+		 * An orphaned worker sends no message, and another host may
+		 * park its task meanwhile.  So its outcome is polled for.
+		 */
+		if (is_locked && f.class == RECEIPT_INTENT &&
+		    task_find(&r->super->tasks, f.task) == NULL)
+			receipts_hurry(r->super);
 		if (is_locked)
 			class = is_sending(r, &f) ? "sending" : NULL;
 		else
