@@ -44,6 +44,8 @@
 enum {
 	ADMIT_MS = 15000,	/* a caller waits that long for the database */
 	UNREPORTED_MS = 2000,	/* less than a lease; see call_admit() */
+	RECENT_MS = 100,
+	BUSY_CALLS = 6,		/* so many recent calls in flight */
 	LANE_BYTES = 2 << 20	/* a transaction takes no call after so many */
 };
 
@@ -176,28 +178,43 @@ life_fill_lane(void *arg)
 			steps[c->state].fill_lane(c);
 }
 
+/*
+ * Calls that are admitted together are also claimed, marked and ended together,
+ * and a statement costs the database far more than a row.  So on a busy gateway
+ * new calls wait for each other, at most until the next tick.
+ */
+static bool
+is_worth_admitting(unsigned int waiting, unsigned int recent)
+{
+	return waiting > 0 && (recent < BUSY_CALLS || 2 * waiting >= recent);
+}
+
 void
 life_fill(void *arg)
 {
 	struct gateway	*g = arg;
 	struct call	*c;
-	bool		 is_wanted = false, has_unreported = false;
+	unsigned int	 waiting = 0, recent = 0;
+	bool		 has_unreported = false, needs_flush = false;
 
 	/* Bookkeeping waits for the tick, unless an admission depends on it. */
 	g->now = mono_now();
 	TAILQ_FOREACH(c, &g->calls, entry) {
 		has_unreported |= is_unreported(c);
-		if (c->id[0] != '\0')
+		if (c->id[0] != '\0') {
 			g->is_flush_due |= c->caller.state ==
 			    CALLER_UNDELIVERED;
-		else if (c->state == CALL_ADMIT && call_is_due(c)) {
-			is_wanted = true;
-			g->is_flush_due |= !g->has_lease || c->order.object !=
+			recent += c->caller.state == CALLER_WAITING &&
+			    mono_diff_ms(g->now, c->arrived_at) < RECENT_MS;
+		} else if (c->state == CALL_ADMIT && call_is_due(c)) {
+			waiting++;
+			needs_flush |= !g->has_lease || c->order.object !=
 			    NULL || buf_left(&c->order.words) > 0;
 		}
 	}
-	if (!is_wanted && !g->is_flush_due)
+	if (!is_worth_admitting(waiting, recent) && !g->is_flush_due)
 		return;
+	g->is_flush_due |= needs_flush;
 	/* A renewal tells other gateways that all disconnects are reported. */
 	if (!has_unreported || !g->has_lease ||
 	    mono_diff_ms(g->now, g->renew_at) > UNREPORTED_MS)

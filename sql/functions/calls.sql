@@ -153,7 +153,9 @@ DECLARE
 BEGIN
 	is_local := v_host <> '';
 	-- The retry of a lost call without a key is recognized only here.
-	PERFORM payonce.await_restore(true);
+	IF payonce.is_restoring(true) THEN
+		RAISE lock_not_available;
+	END IF;
 	IF p_words <> '{}' THEN
 		PERFORM payonce.call_refuse_foreign(p_client, p_words);
 	END IF;
@@ -329,6 +331,14 @@ AS $$
 DECLARE
 	v_ids	bigint[];
 BEGIN
+	-- Most calls are too young for gateway_is_gone(), or no calls at all.
+	IF NOT EXISTS (SELECT
+	    FROM json_to_recordset(p_changes) AS a(op text, id bigint)
+	    JOIN payonce.call c ON c.task_id = a.id
+	   WHERE a.op = 'mark' AND (c.gateway IS NULL
+	      OR c.made_at < clock_timestamp() - interval '4 seconds')) THEN
+		RETURN;
+	END IF;
 	v_ids := ARRAY(SELECT t.id
 	    FROM json_to_recordset(p_changes) AS a(op text, id bigint, token bigint)
 	    JOIN payonce.call c ON c.task_id = a.id
@@ -418,20 +428,22 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
 BEGIN
-	UPDATE payonce.call c SET is_detached = true
-	 WHERE c.id = ANY (p_queued) AND NOT c.is_detached AND EXISTS (
-		SELECT FROM payonce.generation_task t
-		 WHERE t.id = c.task_id AND t.status = 'PENDING'
-		   AND (SELECT CASE WHEN q.run_at > now() - interval '2 seconds'
-			    THEN q.run_at > now()
-			    ELSE q.run_at < now() - payonce.call_patience(t.kind)
-			    END FROM (SELECT o.run_at
-			  FROM payonce.generation_task o
-			 WHERE o.kind = t.kind AND o.status = 'PENDING'
-			   AND (o.due OR o.id = t.id) ORDER BY o.id LIMIT 1) q)
-		   FOR NO KEY UPDATE SKIP LOCKED);
-	IF FOUND THEN	-- the task number must survive a crash
-		PERFORM set_config('synchronous_commit', NULL, true);
+	IF p_queued <> '{}' THEN
+		UPDATE payonce.call c SET is_detached = true
+		 WHERE c.id = ANY (p_queued) AND NOT c.is_detached AND EXISTS (
+			SELECT FROM payonce.generation_task t
+			 WHERE t.id = c.task_id AND t.status = 'PENDING'
+			   AND (SELECT CASE WHEN q.run_at > now() - interval '2 seconds'
+				    THEN q.run_at > now()
+				    ELSE q.run_at < now() - payonce.call_patience(t.kind)
+				    END FROM (SELECT o.run_at
+				  FROM payonce.generation_task o
+				 WHERE o.kind = t.kind AND o.status = 'PENDING'
+				   AND (o.due OR o.id = t.id) ORDER BY o.id LIMIT 1) q)
+			   FOR NO KEY UPDATE SKIP LOCKED);
+		IF FOUND THEN	-- the task number must survive a crash
+			PERFORM set_config('synchronous_commit', NULL, true);
+		END IF;
 	END IF;
 	UPDATE payonce.generation_task u SET files_host = s.host
 	  FROM (SELECT t.id, w.host FROM payonce.call c

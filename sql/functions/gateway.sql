@@ -111,6 +111,9 @@ BEGIN
 	task_id := payonce.add_task(p_kind, p_input, p_model, p_key, 100, NULL,
 	    payonce.run_job(payonce.run_of(p_key)), NULL, p_customer, NULL, NULL,
 	    p_is_checked);
+	IF NOT EXISTS (SELECT FROM payonce.kind_hold h WHERE h.kind = p_kind) THEN
+		RETURN;
+	END IF;
 	SELECT * INTO v_hold FROM payonce.call_hold(p_kind);
 	IF v_hold.reason IS NOT NULL
 	    AND NOT payonce.start_probe(p_kind, task_id) THEN
