@@ -1,5 +1,7 @@
 #!/bin/sh
 # gateway.sh [tls [GROUPS]] - the gateway beside direct calls and Portkey's.
+# PREVIOUS names a build folder of ba82f125, made with the same flags as this one,
+# to measure beside them.  Without it, an unoptimized one is built.
 # Run it in a build folder.  Needs Node.js 20 and npm.
 set -u
 srcdir=$(dirname "$0")/../..
@@ -16,5 +18,11 @@ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
 	-keyout "$top/key.pem" -out "$top/cert.pem" 2>/dev/null
 cat "$top/key.pem" "$top/cert.pem" >"$top/vendor.pem"
 cat /etc/ssl/certs/ca-certificates.crt "$top/cert.pem" >"$top/bundle.pem"
+PREVIOUS=${PREVIOUS:-$("$srcdir/tests/upgrade/build-release" ba82f125)} || exit
+bin=$PREVIOUS/payonce dir=$top/previous
 up
-srcdir=$srcdir node "$peer/gateway.mjs" "$dir" "$bin" "$@"
+previous_pid=$pid
+trap 'kill -TERM "$previous_pid"; wait "$previous_pid"; finish' EXIT
+bin=$build/payonce dir=$top/s
+up
+PREVIOUS=$PREVIOUS srcdir=$srcdir node "$peer/gateway.mjs" "$dir" "$bin" "$@"

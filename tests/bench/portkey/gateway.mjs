@@ -1,6 +1,7 @@
 // gateway.mjs SANDBOX PAYONCE [tls [GROUPS]] - chat completions sent directly,
-// through payonce's gateway and through Portkey's, by turns.  PARTS in the
-// environment selects among: short sizes beside distant budget burst.
+// through payonce's gateway, that of ba82f125 and Portkey's, by turns.  PARTS in
+// the environment selects among: aims cpu short sizes beside distant budget burst.
+// CALLS is the number that each of 16 callers makes in a turn.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -9,6 +10,7 @@ import fs from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import net from "node:net";
+import os from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const [dir, payonce, tls, groups] = process.argv.slice(2);
@@ -55,17 +57,25 @@ const urlOf = (port) => `http${tls ? "s" : ""}://127.0.0.1:${port}/v1`;
 const nearby = urlOf(vendorPort);
 const distant = urlOf(await listen(net.createServer(delay)));
 let vendor, customers = 0;
-const conf = fs.readFileSync(`${dir}/payonce.conf`, "utf8");
+const sandbox = (top, bin) => ({ top, bin,
+    conf: fs.readFileSync(`${top}/payonce.conf`, "utf8") });
+const sandboxes = { payonce: sandbox(dir, payonce), ba82f125:
+    sandbox(`${dir}/../previous`, `${process.env.PREVIOUS}/payonce`) };
+const eachSandbox = (make) => Object.fromEntries(Object.entries(sandboxes).map(
+    ([name, one]) => [name, make(one)]));
 
 async function configure(url, more = "") {
 	ways.direct = vendor = url;
-	fs.writeFileSync(`${dir}/payonce.conf`, conf.replace(/^lease .*/m, "") +
-	    `provider openai_chat { base = "${vendor}"
+	const text = `provider openai_chat { base = "${vendor}"
 	    ${tls ? `ca_file = "${dir}/../bundle.pem"` : ""}
 	    ${groups ? `tls_groups = "${groups}"` : ""} }
 	    kind chat { provider = openai_chat  concurrency = 1000 }
-	    ${more}\n`);
-	execFileSync(payonce, ["-c", `${dir}/payonce.conf`, "reload"]);
+	    ${more}\n`;
+	for (const { top, bin, conf } of Object.values(sandboxes)) {
+		fs.writeFileSync(`${top}/payonce.conf`,
+		    conf.replace(/^lease .*/m, "") + text);
+		execFileSync(bin, ["-c", `${top}/payonce.conf`, "reload"]);
+	}
 	await sleep(1000);
 }
 
@@ -77,7 +87,8 @@ const portkey = spawn("node", [new URL("node_modules/@portkey-ai/gateway/" +
     NODE_ENV: "production", NODE_EXTRA_CA_CERTS: `${dir}/../bundle.pem` } });
 process.on("exit", () => portkey.kill());
 const ways = { direct: nearby, portkey: `http://127.0.0.1:${port}/v1`,
-    payonce: `http://${/^gateway.*"(.*)"/m.exec(conf)[1]}/v1` };
+    ...eachSandbox(({ conf }) =>
+    `http://${/^gateway.*"(.*)"/m.exec(conf)[1]}/v1`) };
 
 // Milliseconds to the first byte of the body.
 async function call(way, ms = 1, stream = false, rest = Buffer.from("]}")) {
@@ -168,10 +179,12 @@ const picture = (size) => Buffer.from(`,${JSON.stringify({ role: "user",
     randomBytes(size * 0.75).toString("base64") } }] })}]}`);
 
 const all = Object.keys(ways), gateways = all.slice(1);
-const pidIn = (name) => parseInt(fs.readFileSync(`${dir}/${name}`, "utf8"));
-const pids = { portkey: [portkey.pid],
-    payonce: [pidIn("run/payonced.pid"), pidIn("pg/postmaster.pid")] };
-const rate = async (way) => 960 / await seconds(16, () => latency(60, way));
+const pidIn = (path) => parseInt(fs.readFileSync(path, "utf8"));
+const pids = { portkey: [portkey.pid], ...eachSandbox(({ top }) =>
+    [pidIn(`${top}/run/payonced.pid`), pidIn(`${top}/pg/postmaster.pid`)]) };
+const callsEach = Number(process.env.CALLS ?? 60), callsInAll = 16 * callsEach;
+const rate = async (way) => callsInAll / await seconds(16,
+    () => latency(callsEach, way));
 
 async function cpuPerCall(way, count, rest) {
 	const total = () => pids[way].reduce((sum, pid) => sum + cpu(pid), 0);
@@ -195,7 +208,58 @@ async function beside(way, large) {
 	return longest;
 }
 
+// Calls a second with 16 callers, and the CPU time of each part for one call.
+async function busy(way) {
+	const before = pids[way].map(cpu), calls = await rate(way);
+	const [own, database] = pids[way].map((pid, i) =>
+	    (cpu(pid) - before[i]) / callsInAll);
+	return { calls, own, database };
+}
+
+// What each gateway adds to calls of that length, made one after another.
+async function added(count, ms) {
+	const times = await Promise.all(all.map(async (way) => {
+		await call(way, ms);
+		return latency(count, way, ms);
+	}));
+	return (way) => times[all.indexOf(way)] - times[0];
+}
+
 const parts = {
+	async aims() {
+		const table = {}, turns = [], megabytes = {};
+		const row = (title, figure, aim) => {
+			table[title] = { ...Object.fromEntries(gateways.map((way) =>
+			    [way, Number(figure(way).toFixed(2)) || "-"])), aim };
+		};
+		const middle = (name) => (way) => median(turns.filter((turn) =>
+		    turn.way === way).map((turn) => turn[name] ?? 0));
+		for (let turn = 0; turn < 5; turn++)
+			for (const way of gateways)
+				turns.push({ way, ...await busy(way) });
+		row("PostgreSQL's CPU for a call, ms", middle("database"),
+		    "half of ba82f125's");
+		row("other CPU for a call, ms", middle("own"), "");
+		row("calls/s, 16 callers", middle("calls"), "half of Portkey's");
+		await configure(distant);
+		row("added to 0.3 s, 80 ms away, ms", await added(15, 300), "20");
+		row("added to 30 s, 80 ms away, ms", await added(1, 30000), "20");
+		await configure(nearby);
+		for (const way of gateways) {
+			await seconds(1000, () => call(way, 5000));
+			megabytes[way] = memory(pids[way][0]);
+		}
+		row("1,000 calls at once, MB", (way) => megabytes[way],
+		    "ba82f125's");
+		console.table(table);
+		console.log("load:", ...os.loadavg());
+		console.log("tasks/s beside graphile-worker: tests/bench/run peer");
+	},
+	async cpu() {
+		for (let turn = 0; turn < 3; turn++)
+			for (const way of Object.keys(sandboxes))
+				console.log(way, await busy(way));
+	},
 	async short() {
 		// Portkey 1.15.2 cannot stream on Node.js 20.
 		await byTurns("first token, ms:", ["direct", "payonce"],
