@@ -181,6 +181,11 @@ http_start(struct http *h, enum http_use use, struct request *request,
 	CURLMcode code = CURLM_OK;
 	int rc = 0;
 
+	/* A spare is no reason to leave: an outcome may be unwritten. */
+	if (h->fault != NULL && use == HTTP_SPARE) {
+		request_done(request);
+		return PO_ENOMEM;
+	}
 	if (h->fault != NULL)
 		fatalx("libcurl has failed (%s): leaves, another worker goes "
 		    "on", h->fault);
