@@ -1,7 +1,8 @@
 // gateway.mjs SANDBOX PAYONCE [tls [GROUPS]] - chat completions sent directly,
 // through payonce's gateway, that of ba82f125 and Portkey's, by turns.  PARTS in
 // the environment selects among: aims cpu short sizes beside distant budget burst.
-// CALLS is the number that each of 16 callers makes in a turn.
+// CALLS is the number that each of 16 callers makes in a turn, and AT_ONCE
+// that of the simultaneous calls in the table of aims.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -228,6 +229,7 @@ async function added(count, ms) {
 const parts = {
 	async aims() {
 		const table = {}, turns = [], megabytes = {};
+		const atOnce = Number(process.env.AT_ONCE ?? 1000);
 		const row = (title, figure, aim) => {
 			table[title] = { ...Object.fromEntries(gateways.map((way) =>
 			    [way, Number(figure(way).toFixed(2)) || "-"])), aim };
@@ -246,10 +248,10 @@ const parts = {
 		row("added to 30 s, 80 ms away, ms", await added(1, 30000), "20");
 		await configure(nearby);
 		for (const way of gateways) {
-			await seconds(1000, () => call(way, 5000));
+			await seconds(atOnce, () => call(way, 5000));
 			megabytes[way] = memory(pids[way][0]);
 		}
-		row("1,000 calls at once, MB", (way) => megabytes[way],
+		row(`${atOnce} calls at once, MB`, (way) => megabytes[way],
 		    "ba82f125's");
 		console.table(table);
 		console.log("load:", ...os.loadavg());
