@@ -36,6 +36,8 @@ async function answer(request, response) {
 }
 
 async function listen(server) {
+	// Portkey answers 500 if the vendor closes a connection that it reuses.
+	server.keepAliveTimeout = 120000;
 	await once(server.listen(0, "127.0.0.1", 4096), "listening");
 	return server.address().port;
 }
