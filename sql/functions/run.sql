@@ -176,20 +176,25 @@ DECLARE
 	v_is_unsure	boolean := false;
 	r		record;
 BEGIN
+	-- On a new table the planner takes the primary key, and then reads all of
+	-- a run's identical calls.  Only run_call_next has the orders asked for here.
 	SELECT c.n INTO v_last FROM payonce.run_call c
 	 WHERE c.job_id = p_job AND c.attempt = p_attempt AND c.print = p_print
-	   AND c.is_received ORDER BY c.n DESC LIMIT 1;
+	   AND c.is_received >= true
+	 ORDER BY c.is_received DESC, c.n DESC LIMIT 1;
 	-- Whoever got a task number and then heard that it is parked has nothing.
 	IF FOUND THEN
-		UPDATE payonce.run_call c SET is_received = false
-		 WHERE c.job_id = p_job AND c.print = p_print
-		   AND c.attempt = p_attempt AND c.n = ANY (ARRAY(
-			SELECT payonce.run_n_of(t.dedupe_key)
+		FOR r IN SELECT payonce.run_n_of(t.dedupe_key) AS n
 			  FROM payonce.generation_task t
 			 WHERE t.status = 'OUTCOME_UNKNOWN' AND t.job_id + 0 = p_job
 			   AND payonce.run_print_of(t.dedupe_key) = p_print
 			   AND (SELECT NOT k.is_answered FROM payonce.call k
-				WHERE k.task_id = t.id LIMIT 1)));
+				WHERE k.task_id = t.id LIMIT 1)
+		LOOP
+			UPDATE payonce.run_call c SET is_received = false
+			 WHERE (c.job_id, c.print, c.n, c.attempt)
+			    = (p_job, p_print, r.n, p_attempt);
+		END LOOP;
 	END IF;
 	FOR r IN SELECT c.n, c.got_error, c.gateway, (
 		    SELECT CASE WHEN l.previous_at > v_now
@@ -200,7 +205,8 @@ BEGIN
 		     WHERE l.gateway = c.gateway) AS holder
 		  FROM payonce.run_call c
 		 WHERE c.job_id = p_job AND c.attempt = p_attempt
-		   AND c.print = p_print AND NOT c.is_received ORDER BY c.n
+		   AND c.print = p_print AND c.is_received <= false
+		 ORDER BY c.is_received, c.n
 	LOOP
 		v_last := greatest(v_last, r.n);
 		IF r.gateway = p_gateway OR r.holder = 'alive' THEN
