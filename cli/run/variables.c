@@ -79,7 +79,7 @@ int
 variables_export(const struct attempt *a)
 {
 	const char	*kept;
-	char		 paths[SDKS][PATH_LEN], *url;
+	char		 paths[SDKS][PATH_LEN] = { "" }, *url;
 	int		 rc = setenv("PAYONCE_RUN_URL", a->url, 1) |
 			    setenv("PAYONCE_KEY", a->key, 1);
 

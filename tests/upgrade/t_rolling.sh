@@ -189,7 +189,8 @@ roll()
 	down
 }
 
-for release in ${*:-f4d989e b7da2d4 ba82f125}; do
+[ $# -gt 0 ] || set -- f4d989e b7da2d4 ba82f125
+for release; do
 	roll "$release"
 done
 echo "$checks checks, $failures failed"
