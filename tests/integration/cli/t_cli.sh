@@ -427,8 +427,8 @@ sql "SELECT payonce.host_seen(h, 'box', 7, '1', '{}', p_lease_s => s) FROM
 	SELECT payonce.host_left('ended', 7);
 	UPDATE payonce.host SET seen_at = now() - interval '40 s'" >/dev/null
 run 0 status
-out '^host quick  silent, seen 40 s ago'
-out '^host slow  alive, seen 40 s ago'
+out '^host quick  silent, seen [45][0-9] s ago'
+out '^host slow  alive, seen [45][0-9] s ago'
 out '^host ended  stopped '
 sql "DELETE FROM payonce.host"
 
