@@ -110,13 +110,21 @@ class Traffic:
             answer["state"] for answer in self.site.history.of("answer") if answer["tag"] == tag
         ]) == SAMPLES or set(states) - {"result"} for tag in tags)
 
+    def draw_ways(self):
+        """A way at each arrival.  Those that chance has left out come at the end."""
+        unused = [name for name, way in self.mix.items() if way.share > 0]
+        while not self.is_closed.wait(self.chance.expovariate(ORDERS_PER_SECOND)):
+            way = self.chance.choices(list(self.mix), [way.share for way in self.mix.values()])[0]
+            unused = [name for name in unused if name != way]
+            yield way
+        yield from unused
+
     def run(self):
         self.has_begun.set()
         chance = self.chance
         for way, kind in REFUSED * self.site.is_wide:
             self.place_special(way, kind, is_refused=True)
-        while not self.is_closed.wait(chance.expovariate(ORDERS_PER_SECOND)):
-            way = chance.choices(list(self.mix), [way.share for way in self.mix.values()])[0]
+        for way in self.draw_ways():
             client, order = self.draw(way)
             self.vary(order)
             leaves = chance.random() < WAYS[way].leave_share
