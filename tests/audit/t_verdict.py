@@ -213,6 +213,13 @@ def requeued(name="kill-supervisor", host="north", seconds=1, began=41, ends="ma
     return history.fault(began, began + seconds, name, host, **facts)
 
 
+def renumbered(number):
+    """The standby has task 1 of the order, which was canceled.  The caller polls that number."""
+    history = Forged().order(way="polled", key=None).call(10, 30, state="missing")
+    return history.number(10, 1).number(12, number).row(
+        status="CANCELED", reason="caller_left", marked=None).failover("tag1")
+
+
 def lost_id():
     history = Forged().order(way="polled", key=None).call(10, 30, state="missing").charge()
     return history.add(11, "dropped", tag="tag1").row(status="OUTCOME_UNKNOWN")
@@ -254,6 +261,7 @@ CASES = [
     ("paid-twice", decided(is_dropped=False)),
     ("paid-twice", decided(is_recorded=False)),
     ("paid-twice", decided().charge(40)),
+    ("paid-twice", decided().drop(event="row", tag="tag1").row(status="OUTCOME_UNKNOWN", parked=20)),
     ("paid-twice", decided().call(12, 13, content="tag1 lost")),
     ("", sampled()),
     ("paid-twice", sampled().charge(14.5, task=3)),
@@ -307,6 +315,9 @@ CASES = [
     ("lost-order", unsent("missing")),
     ("lost-order", unsent("missing").failover("tag1")),
     ("", unsent("missing").failover()),
+    ("", renumbered(2)),
+    ("lost-order", renumbered(1)),
+    ("lost-order", renumbered(2).charge(task=2)),
     ("lost-order", unsent("missing").failover().charge().row()),
     ("", unsent("missing").failover().charge().row().call(40, 41)),
     ("no-reply", unsent("missing").failover().charge().row().call(40, None)),

@@ -134,6 +134,11 @@ class Books:
         """Whether unknown { } bought the order again, for this time of so many."""
         if self.orders[first["tag"]]["kind"] not in self.run.get("decided", []):
             return False
+        # A decision whose attempt was parked long before has been used up.
+        if any(row["status"] == "OUTCOME_UNKNOWN" and row["id"] == first["task"]
+               and (row["parked"] or math.inf) + self.lease < second["at"]
+               for row in self.rows[first["tag"]]):
+            return False
         # A failover may lose a decision before the audit has copied it.
         return self.was_lost(first, second["at"]) and (
             len(self.of("decision", first["tag"])) >= count
@@ -340,7 +345,13 @@ def is_truthful(books, order, answer, is_last):
         # No receipt has a vendor's id that a look-up found after the response was lost.
         is_id_lost = order["way"] == "polled" and not order["key"] and any(
             row["status"] == "OUTCOME_UNKNOWN" for row in books.rows[tag])
-        return (books.may_be_purged(tag, answer["at"]) or is_unsent and books.forgetting(tag, past)
+        # The standby may have had an earlier, canceled task of the order, but not the polled one.
+        polled = [n for n in books.of("number", tag) if n["of"] == "task" and n["at"] < answer["at"]]
+        is_number_lost = order["way"] == "polled" and not order["key"] and any(
+            f["began"] < number["at"] < f["failed"] and number["number"] not in f["kept_tasks"]
+            for number in polled[-1:] for f in books.faults("failover", between=past))
+        return (books.may_be_purged(tag, answer["at"])
+                or is_unsent and (books.forgetting(tag, past) or is_number_lost)
                 or (is_id_lost or not is_last)
                 and books.faults("failover", between=(order["at"], answer["at"])))
     if state == "purged":
