@@ -81,7 +81,8 @@ class Case(unittest.TestCase):
 
 class Plain(Case):
     def test_every_vendor(self):
-        started = []
+        # A worker that another test has killed before its create leaves its upload.
+        started, earlier = [], set(vendor.files)
         for kind in KINDS:
             self.fresh(6, kind)
             self.batch("--no-wait")
@@ -89,7 +90,7 @@ class Plain(Case):
         for self.kind, self.name, self.rows in started:
             with self.subTest(self.kind):
                 self.finish()
-        processes.wait(lambda: not vendor.files, "the uploads to be deleted")
+        processes.wait(lambda: set(vendor.files) <= earlier, "the uploads to be deleted")
 
     def test_prices(self):
         self.fresh(6)
