@@ -108,6 +108,9 @@ def watch_policies(site):
             site.db.execute("""UPDATE payonce.generation_task SET run_at = now() WHERE id IN (
                 SELECT id FROM payonce.generation_task WHERE status = 'PENDING' AND NOT due
                 AND reason IN ('http_403', 'http_500') FOR NO KEY UPDATE SKIP LOCKED)""")
+            site.db.execute("""UPDATE payonce.batch_queue SET not_before = NULL WHERE kind IN (
+                SELECT kind FROM payonce.batch_queue WHERE not_before IS NOT NULL
+                FOR NO KEY UPDATE SKIP LOCKED)""")
         time.sleep(0.3)
 
 
