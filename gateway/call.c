@@ -45,6 +45,8 @@ call_move(struct call *c, enum call_state to)
 	if (to != c->state)
 		log_debug("call=%s task=%s %s -> %s", c->token, c->task,
 		    states[c->state].name, states[to].name);
+	if (c->state == CALL_READ)
+		c->read_at = mono_now();
 	c->state = to;
 }
 

@@ -64,6 +64,7 @@ struct call {
 	enum call_type		 type;
 	enum call_state		 state;
 	struct mono		 arrived_at;
+	struct mono		 read_at;	/* it left CALL_READ */
 	struct mono		 due_at;	/* of its next statement */
 
 	struct caller		 caller;

@@ -107,7 +107,9 @@ waited_ms(const struct call *c)
 static void
 tick_admit(struct call *c)
 {
-	if (waited_ms(c) > ADMIT_MS)
+	/* Reading a large body takes long, and is not the database's delay. */
+	if (waited_ms(c) > ADMIT_MS &&
+	    mono_diff_ms(mono_now(), c->read_at) > ADMIT_MS)
 		caller_fail(&c->caller, 503, "database_away", "payonce's "
 		    "database does not respond. Retry, with the same "
 		    "Idempotency-Key if there was one.");
