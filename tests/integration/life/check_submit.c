@@ -75,12 +75,20 @@ START_TEST(test_money_fal)
 		{ "\"submit\": \"status:413\"", "FAILED", 1, 0 },
 		{ "\"submit\": \"status:401\"", "PENDING", 1, 0 },
 		{ "\"submit\": \"status:402\"", "PENDING", 1, 0 },
-		{ "\"submit\": \"status:403\"", "PENDING", 1, 0 },
 		{ "\"submit\": \"status:500\"", "OUTCOME_UNKNOWN", 1, 1 },
 		{ "\"submit\": \"status:503\"", "OUTCOME_UNKNOWN", 1, 1 },
 	};
+	int64_t task;
 
 	submit_money("fal", "fal-ai/flux/dev", rows, SUITE_COUNT(rows));
+	/* One task's unexplained 403 is sent again, and holds no kind. */
+	task = rig_enqueue(rig, "k3",
+	    "{\"mock\": {\"once\": true, \"submit\": \"status:403\"}}");
+	rig_wait_status(rig, task, "SUCCEEDED", 30000);
+	ck_assert_int_eq(rig_count_posts(rig, task), 2);
+	ck_assert_int_eq(rig_count_charges(rig, task), 1);
+	rig_wait_sql(rig, 20000, "SELECT NOT EXISTS (SELECT FROM "
+	    "payonce.kind_event WHERE kind = 'k3' AND action = 'held')");
 }
 END_TEST
 
