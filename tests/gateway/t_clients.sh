@@ -14,7 +14,8 @@ mkdir -p "$clients"
 [ "$srcdir/tests/gateway/clients" -ef "$clients" ] ||
 	cp "$srcdir"/tests/gateway/clients/*.* "$clients"
 if ! cmp -s "$clients/package-lock.json" "$clients/node_modules/.installed"; then
-	(cd "$clients" && timeout 120 npm ci --no-audit --no-fund >npm.log 2>&1) ||
+	(cd "$clients" && timeout 600 npm ci --prefer-offline --no-audit --no-fund \
+		>npm.log 2>&1) ||
 		{ echo 'npm does not bring the clients; skipped:'
 		tail -n 3 "$clients/npm.log"; exit 77; }
 	cp "$clients/package-lock.json" "$clients/node_modules/.installed"
