@@ -1,0 +1,1 @@
+-- Only functions change: they do less work for each gateway call.
