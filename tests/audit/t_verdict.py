@@ -456,11 +456,29 @@ class Verdict(unittest.TestCase):
                 ("blind-verdict", "it caught 0 of 1 forged charges: with a key, in lost commits")])
 
     def test_totals(self):
-        histories = lost_call(), parked(True), parked(False), bought_twice(is_old=True).gone()
-        text = totals.totals([True, False], (totals.figures(ordered(h)) for h in histories))
-        for line in ("2 seeds, 1 failed", "39 orders; 35 charges", "1 orders that had been billed",
-                     "2 parked; 1 of those paid for", "0 without a cause; 1 after lost commits"):
-            self.assertIn(line, text)
+        def text(*histories, seeds=None):
+            return totals.totals(seeds or [True] * len(histories),
+                                 (totals.figures(ordered(h)) for h in histories))
+
+        restored = parked(False).charge(task=9)
+        second_sample = parked(False).charge(task=9).row(9)
+        waiting = bought().row(2, "tag2", "RUNNING", is_stranded=True).row(
+            3, "tag3", "WAITING", is_stranded=True)
+        late = lost_call().fault(13, 31, "kill-host", "north")
+        for shown, line in (
+                (text(bought(), seeds=[True, False]), "2 seeds, 1 failed; 1 left no figures"),
+                (text(parked(True), late), "5 in all; 1 on workers; 3 on hosts; 1 on the database; 0 at"),
+                (text(bought(), bought_twice(is_old=True).gone()), "19 orders; 35 calls; 17 charges"),
+                (text(lost_call(), bought().failover("tag1")), "a failover lost them: 1 orders"),
+                (text(parked(True), parked(False), restored, second_sample), "4 tasks; 2 of them paid"),
+                (text(waiting), "1 tasks whose only copy was on a destroyed host; 1 steps"),
+                (text(late, decided(), bought_twice(is_old=True).gone()),
+                 "0 unexcused; 1 by unknown { }; 1 after lost commits"),
+                (text(lost_call(), bought_twice(), bought_twice(is_old=True)),
+                 "3 unexcused; 0 by unknown { }; 0 after lost commits"),
+                (text(bought(), bought()), "caught: 18 of 18\n    with a key: 18 of 18")):
+            with self.subTest(line):
+                self.assertIn(line, shown)
 
     def test_the_seed_picks_the_faults(self):
         def schedule(seed):
