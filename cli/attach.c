@@ -233,7 +233,7 @@ attach_rewrite(struct attachments *a, struct jtext v, struct buf *out)
 	a->input_bytes = 0;
 	rc = rewrite(a, v, out);
 	return rc == PO_ENOMEM ? refuse(a, "the input", "it exceeds 16 MB, or "
-	    "memory is short") : rc;
+	    "memory ran out") : rc;
 }
 
 static int

@@ -77,8 +77,8 @@ damaged_print(const struct cli *cli, const char *id, const char *first,
 
 	while ((path = strsep(&next, "\n")) != NULL && path[0] != '\0') {
 		text = mem_printf("%s is its receipt, set aside as damaged: "
-		    "read it (it is text), a request id in it is money; then "
-		    "remove it", path);
+		    "read it (it is text), a request id in it names a paid "
+		    "request; then remove it", path);
 		if (text != NULL)
 			term_wrap(cli, stdout, first, rest, text);
 		mem_free(text);

@@ -103,7 +103,7 @@ parse(const struct cli *cli, const char *what, const char *next,
 	cause = rc == PO_EINVAL && f.next == NULL ? input_cause(text, &f.at) :
 	    NULL;
 	return say_place(cli, what, f.next != NULL ? f.next : next, text, f.at,
-	    rc == PO_EINVAL ? "is no JSON" : "cannot be stored",
+	    rc == PO_EINVAL ? "is not JSON" : "cannot be stored",
 	    cause != NULL ? cause : f.why);
 }
 
@@ -157,7 +157,7 @@ check_object(const struct cli *cli, const char *what, const char *next,
 
 	if (strlen(text) != len)
 		return say_place(cli, what, next, text, strlen(text),
-		    "is no JSON", "there is a NUL byte");
+		    "is not JSON", "there is a NUL byte");
 	rc = parse(cli, what, next, text, &type);
 	if (rc == 0 && type != JTEXT_OBJECT) {
 		cli_fail(cli, next, "%s must be a JSON object, not %s",
@@ -179,7 +179,7 @@ input_read(const struct cli *cli, const char *word, char **ret)
 		    strlen(*ret));
 	}
 	if (strcmp(word, "@") == 0) {
-		cli_fail(cli, object_next, "no file stands behind the @");
+		cli_fail(cli, object_next, "a file name must follow the @");
 		return EXIT_CODE_FAILED;
 	}
 	return input_read_file(cli, word[0] == '@' ? word + 1 : word,

@@ -27,9 +27,10 @@ static const struct verb verbs[] = {
 	    "run a program; run it again and pay only for what is new",
 	    "points its SDKs at the gateway, which replays the calls made "
 	    "under NAME\n"
-	    "--limit USD      a hard limit over all attempts; none removes it\n"
-	    "--redo TASK      gives up that answer, or the last; it is bought "
-	    "anew\n"
+	    "--limit USD      a hard limit over all run attempts; none removes "
+	    "it\n"
+	    "--redo TASK      discards that response, or the last; it is "
+	    "bought again\n"
 	    "--retry-parked   buys the parked calls again; it asks, unless "
 	    "--yes is given\n"
 	    "--new-address replay|buy  if an account's base URL has changed\n"

@@ -25,15 +25,15 @@ po_strerror(int err)
 	case PO_EOF:
 		return "closed by the other side";
 	case PO_ENOENT:
-		return "no such thing";
+		return "not found";
 	case PO_EEXIST:
-		return "exists already";
+		return "already exists";
 	case PO_EPERM:
 		return "not allowed now";
 	case PO_EBUSY:
-		return "held by somebody else";
+		return "locked by another process";
 	case PO_EVERSION:
-		return "another version";
+		return "version mismatch";
 	case PO_ECORRUPT:
 		return "corrupt compressed data";
 	}

@@ -351,10 +351,10 @@ fail_token(struct cleaner *c, const char *why)
 	const size_t left = (size_t)(c->end - c->at);
 
 	if (next_is(c, '\''))
-		why = "a string stands in double quotes";
+		why = "strings need double quotes";
 	else if ((left >= 3 && memcmp(c->at, "NaN", 3) == 0) ||
 	    (left >= 8 && memcmp(c->at, "Infinity", 8) == 0))
-		why = "NaN and Infinity are no numbers there";
+		why = "NaN and Infinity are not JSON numbers";
 	return fail(c, why);
 }
 
@@ -578,11 +578,10 @@ clean_unicode(struct cleaner *c)
 		return buf_put(c->out, c->at - len, len);
 	}
 	if (c->is_strict) {
-		c->why = code == 0 ? "\\u0000, which PostgreSQL keeps in no "
-		    "text" : "one half of a surrogate pair, which is no "
-		    "character";
-		c->next = "leave it out; bytes that are no text go in as "
-		    "base64, or as the address of a file";
+		c->why = code == 0 ? "\\u0000, which PostgreSQL cannot store "
+		    "in text" : "an unpaired surrogate";
+		c->next = "leave it out; pass binary data as base64, or as the "
+		    "address of a file";
 		return PO_ERANGE;
 	}
 	c->at += len;

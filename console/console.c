@@ -50,9 +50,10 @@ add_account(struct cli *cli, const struct conf *conf, const char *name,
 		    is_reader, password, key);
 
 	if (rc == 0)
-		(void)printf("A console that runs knows it after `payonce "
-		    "reload`.\n%s logs in%s with this password, which is not "
-		    "shown again: %s\n", name, is_reader ? ", to look only," :
+		(void)printf("A running console accepts it after `payonce "
+		    "reload`.\n"
+		    "%s logs in%s with this password, which is not shown "
+		    "again: %s\n", name, is_reader ? ", read-only," :
 		    "", password);
 	return rc;
 }

@@ -108,8 +108,8 @@ held_kinds(struct page *p)
 			    advice_hold(reason));
 		html_form(p, "/kind");
 		html_put(p, "<input type=\"hidden\" name=\"kind\" value=\"%s\""
-		    "><button name=\"action\" value=\"release\">It is in order"
-		    ": go on</button></form></section>",
+		    "><button name=\"action\" value=\"release\">It is fixed: "
+		    "resume</button></form></section>",
 		    db_text(res, i, "kind"));
 	}
 	PQclear(res);
@@ -150,7 +150,7 @@ group_host(struct page *p, const char *task)
 	if (db_text(res, 0, "host") != NULL)
 		html_put(p, "<p><strong>Host %s may have sent them and is "
 		    "silent. Start payonced there first: its receipts may have "
-		    "the answers.</strong></p>", db_text(res, 0, "host"));
+		    "the responses.</strong></p>", db_text(res, 0, "host"));
 	PQclear(res);
 }
 
@@ -165,17 +165,17 @@ group_advice(struct page *p, const PGresult *res, int row)
 		group_host(p, db_text(res, row, "id"));
 
 	if (db_bool(res, row, "has_result"))
-		html_put(p, "<p>The answers are saved and paid. Open one and "
-		    "see whether it is good without the missing file.</p>");
+		html_put(p, "<p>The responses are saved and paid for. Open one "
+		    "and see whether it is good without the missing file.</p>");
 	else if (db_text(res, row, "remote_request_id") != NULL)
-		html_put(p, "<p>%s knows them by the ids below. Look there "
+		html_put(p, "<p>%s knows them by the ids below. Check there "
 		    "whether they are done, or have failed.</p>", provider);
 	else if (!takes_ids(p, provider))
 		html_put(p, "<p>Look in the dashboard of %s for requests of "
 		    "that time (UTC). Those that are there are paid, but %s "
 		    "gives no result by an id: <code>payonce show</code> says "
-		    "how to bring it. Those that are not can be sent again."
-		    "</p>", provider, provider);
+		    "how to supply it. Those that are not can be sent "
+		    "again.</p>", provider, provider);
 	else if (can_search(p, res, row))
 		html_put(p, "<p>Search %s first: requests that are there are "
 		    "paid, and their results are fetched. Look in its "
@@ -391,7 +391,7 @@ decide_confirm(struct page *p)
 	PGresult		*res = NULL;
 	bool			 is_bought;
 
-	html_begin(p, "/", a != NULL ? a->title : "What is it to be?");
+	html_begin(p, "/", a != NULL ? a->title : "Choose an action.");
 	if (a == NULL || ids == NULL || (res = html_query(p, stake_sql, 1,
 	    params)) == NULL || PQntuples(res) == 0) {
 		html_put(p, "<p>%s</p><p><a href=\"/\">Back</a></p>", is_found ?
@@ -403,10 +403,11 @@ decide_confirm(struct page *p)
 	html_put(p, "<section class=\"card\">");
 	html_form(p, "/decide");
 	if (put_stake(p, res, is_bought) > 0 && is_bought)
-		html_put(p, "<p class=\"alarm\">Answers may still come until "
-		    "%s UTC; these tasks are refused before. <label><input "
-		    "type=\"checkbox\" name=\"force\" value=\"yes\"> Send them "
-		    "all the same: I know that it may pay twice.</label></p>",
+		html_put(p, "<p class=\"alarm\">Responses may still arrive "
+		    "until %s UTC; until then these tasks are refused. "
+		    "<label><input type=\"checkbox\" name=\"force\" "
+		    "value=\"yes\"> Send them anyway: I know that it may pay "
+		    "twice.</label></p>",
 		    db_text(res, 0, "until"));
 	html_put(p, "<p>%s</p><label>Why? It is kept with each task.<input "
 	    "name=\"note\" required maxlength=\"500\" autofocus></label>"
@@ -515,11 +516,11 @@ decide_act(struct page *p)
 	const char		*id;
 	int			 done = 0, refused = 0;
 
-	html_begin(p, "/", a != NULL ? a->title : "What is it to be?");
+	html_begin(p, "/", a != NULL ? a->title : "Choose an action.");
 	if (a == NULL || note == NULL || (cost != NULL &&
 	    num_decimal_check(cost) != 0)) {
 		html_put(p, "<p>%s</p><p><a href=\"/\">Back</a></p>", a ==
-		    NULL || note == NULL ? "Say why, and once more." :
+		    NULL || note == NULL ? "Give a reason, and submit again." :
 		    "Nothing was decided: an amount is written like 0.03.");
 		html_end(p);
 		return 400;

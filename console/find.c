@@ -39,8 +39,8 @@ search(struct page *p, const char *status)
 	html_put(p, "</select></label>");
 	field(p, "customer", "Customer", "any");
 	field(p, "job", "Job", "any");
-	field(p, "since", "Made since (UTC)", "2h, or 2027-01-31 03:00");
-	field(p, "until", "Made until (UTC)", "now");
+	field(p, "since", "Created since (UTC)", "2h, or 2027-01-31 03:00");
+	field(p, "until", "Created until (UTC)", "now");
 	html_put(p, "<p class=\"buttons\"><button>Find</button> <a href=\"/find"
 	    "\">All tasks</a></p></form>");
 }
@@ -79,13 +79,13 @@ found(struct page *p, const PGresult *res, const char *before)
 
 	if (n == 0)
 		html_put(p, before != NULL ? "<p>There are no older ones.</p>" :
-		    "<p>No task is like that.</p>");
+		    "<p>No task matches.</p>");
 	html_form(p, "/tasks");
 	if (n > 0)
 		html_put(p, "<div class=\"stack\"><table><thead><tr><th>Task"
-		    "</th><th>Kind</th><th>Status</th><th>Made (UTC)</th><th "
-		    "class=\"n\">Cost</th><th>Model</th><th>Customer</th><th>"
-		    "What</th></tr></thead><tbody>");
+		    "</th><th>Kind</th><th>Status</th><th>Created (UTC)"
+		    "</th><th class=\"n\">Cost</th><th>Model</th><th>Customer"
+		    "</th><th>What</th></tr></thead><tbody>");
 	for (i = 0; i < n && i < PAGE_ROWS; i++)
 		task_row(p, res, i);
 	if (n > 0)
@@ -123,8 +123,8 @@ find_page(struct page *p)
 	if (res != NULL)
 		found(p, res, f.before);
 	else if (fault != NULL)
-		html_put(p, "<p class=\"alarm\">Nothing was looked for: %s."
-		    "</p>", fault);
+		html_put(p, "<p class=\"alarm\">The search is invalid: %s.</p>",
+		    fault);
 	else
 		p->is_unanswered = true;
 	html_end(p);

@@ -85,9 +85,9 @@ void
 html_end(struct page *p)
 {
 	if (p->is_unanswered)
-		html_put(p, "<p class=\"alarm\">The database did not answer "
-		    "all questions of this page in time. The log of the "
-		    "console says why.</p>");
+		html_put(p, "<p class=\"alarm\">The database did not complete "
+		    "this page's queries in time. The log of the console says "
+		    "why.</p>");
 	html_put(p, "</main></body></html>\n");
 }
 

@@ -133,7 +133,7 @@ tasks(struct page *p)
 
 	html_put(p, "<h2>Under way</h2>");
 	if (res != NULL && PQntuples(res) == 0)
-		html_put(p, "<p class=\"dim\">Nothing just now.</p>");
+		html_put(p, "<p class=\"dim\">Nothing is running.</p>");
 	if (PQntuples(res) > 0)
 		html_put(p, "<div class=\"stack\"><table><thead><tr><th>Task"
 		    "</th><th>Kind</th><th>Model</th><th>Status</th><th class="

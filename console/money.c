@@ -78,7 +78,7 @@ totals(struct page *p, const struct spend *s)
 	static const char *const figures[][2] = {
 		{ "total", "in this period" }, { "today", "today (UTC)" },
 		{ "month", "this month" },
-		{ "at_risk", "at risk in lost answers" }
+		{ "at_risk", "at risk in lost responses" }
 	};
 	const char	*params[] = { s->since, s->until };
 	PGresult	*res = html_query(p, sql_spend_days, 2, params);

@@ -67,7 +67,7 @@ run_savings(struct page *p, const char *job)
 		html_put(p, "<p>");
 		html_money(p, db_text(res, i, "saved"), db_text(res, i,
 		    "currency"));
-		html_put(p, " saved by %s replay%s in %s attempt%s</p>",
+		html_put(p, " saved by %s replay%s in %s run attempt%s</p>",
 		    db_text(res, i, "replays"),
 		    db_i64(res, i, "replays", 0) == 1 ? "" : "s",
 		    db_text(res, i, "attempts"),

@@ -158,7 +158,7 @@ serve_once(struct evhttp_request *request, void *arg, const char *output)
 	    evhttp_find_header(in, "Authorization"));
 	if (!serve_is_our_host(p.console, host)) {
 		status = 403;
-		html_put(&p, "This console does not answer to the name %s. If "
+		html_put(&p, "This console does not serve the host name %s. If "
 		    "that is its name, set it in payonce.conf, console { name "
 		    "= \"...\" }, and call `payonce reload`.\n",
 		    host != NULL ? host : "(none)");
@@ -171,14 +171,14 @@ serve_once(struct evhttp_request *request, void *arg, const char *output)
 	} else if (p.account->is_reader &&
 	    evhttp_request_get_command(request) == EVHTTP_REQ_POST) {
 		status = 403;
-		serve_refuse(&p, "Nothing was done", "This account may look "
-		    "and not decide. Log in with one that may.");
+		serve_refuse(&p, "Nothing was done", "This account is "
+		    "read-only. Log in with one that may make changes.");
 	} else if (evhttp_request_get_command(request) == EVHTTP_REQ_POST &&
 	    !serve_is_our_origin(p.console, origin, host)) {
 		status = 403;
 		html_begin(&p, "", "Nothing was done");
-		html_put(&p, "<p>This form came from %s, which is no address "
-		    "of the console that it knows. If your browser shows the "
+		html_put(&p, "<p>This form came from %s, which is not a known "
+		    "address of this console. If your browser shows the "
 		    "console there, set that name, with the port if it shows "
 		    "one, in payonce.conf, <code>console { name = \"...\" }"
 		    "</code>, and call <code>payonce reload</code>.</p>",
@@ -193,7 +193,7 @@ serve_once(struct evhttp_request *request, void *arg, const char *output)
 	} else if (console_connect(p.console) != 0) {
 		status = 503;
 		serve_refuse(&p, "The database cannot be reached", "The log of "
-		    "the console says why. This page looks again by itself.");
+		    "the console says why. This page reloads automatically.");
 	} else
 		status = serve_page(&p, request, path != NULL ? path : "/");
 	if (p.is_unanswered)
@@ -316,7 +316,7 @@ serve_page(struct page *p, struct evhttp_request *request, const char *path)
 		    strncmp(path, r->path, len) == 0)))
 			return r->page(p);
 	}
-	serve_refuse(p, "There is no such page", "The way back is above.");
+	serve_refuse(p, "There is no such page", "Use the links above.");
 	return 404;
 }
 
@@ -337,7 +337,7 @@ serve_metrics(struct page *p)
 			p->is_short = true;
 	} else
 		(void)evbuffer_add_printf(p->out, "The database did not "
-		    "answer; the log of the console says why.\n");
+		    "reply; the log of the console says why.\n");
 	buf_done(&b);
 	return status;
 }

@@ -125,11 +125,11 @@ facts(struct page *p, const PGresult *res)
 	fact_link(p, "Job", "/job/", db_text(res, 0, "job_id"));
 	fact(p, "Name", db_text(res, 0, "name"));
 	relatives(p, db_text(res, 0, "id"));
-	fact(p, "Made (UTC)", db_text(res, 0, "created"));
+	fact(p, "Created (UTC)", db_text(res, 0, "created"));
 	html_put(p, "</dl>");
 	actions(p, res);
 	if (strcmp(status, "OUTCOME_UNKNOWN") == 0)
-		html_put(p, "<p><a href=\"/\">Decide about it</a></p>");
+		html_put(p, "<p><a href=\"/\">Resolve it</a></p>");
 	html_put(p, "</section>");
 }
 
@@ -216,7 +216,7 @@ story(struct page *p, const PGresult *res)
 	const char	*reason, *detail;
 	int		 i;
 
-	html_put(p, "<section><h2>Its story</h2>");
+	html_put(p, "<section><h2>History</h2>");
 	time_line(p, res);
 	html_put(p, "<div class=\"stack\"><table><thead><tr><th class=\"n\">"
 	    "After</th><th>What happened</th><th>Where, or who</th></tr>"
@@ -301,8 +301,8 @@ task_page(struct page *p)
 		past(p, part);
 	PQclear(part);
 	folded(p, "Dedupe key", db_text(res, 0, "dedupe_key"));
-	folded(p, "What was asked for", db_text(res, 0, "input"));
-	folded(p, "What the provider answered", db_text(res, 0, "result"));
+	folded(p, "Input", db_text(res, 0, "input"));
+	folded(p, "Result", db_text(res, 0, "result"));
 	PQclear(res);
 	html_end(p);
 	return 200;

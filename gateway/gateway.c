@@ -170,12 +170,12 @@ gateway_begin(struct event_base *base, void *arg)
 	    g->ev_end == NULL || event_add(g->ev_end, NULL) == -1 ||
 	    g->batch == NULL || event_add(g->ev_files, NULL) == -1 ||
 	    event_add(g->ev_drain, NULL) == -1 || pass_open(g) != 0)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	for (struct lane *l = g->lanes; l < g->lanes + LANES; l++) {
 		l->gateway = g;
 		l->batch = batch_new_like(base, g->cli.db, life_fill_lane, l);
 		if (l->batch == NULL)
-			fatalx("no memory to start");
+			fatalx("out of memory at startup");
 	}
 	find_host(g);
 	service_confine_server(&g->cli, g->conf, g->bodies);
@@ -244,7 +244,7 @@ check_address(const struct gateway *g, const char *listen)
 		return 0;
 	cli_fail(&g->cli, "`payonce gateway --add NAME` makes a key for a "
 	    "client; or let it listen on " GATEWAY_LISTEN, "the gateway has no "
-	    "keys, so anybody who reaches %s could buy", listen);
+	    "keys, so anyone who reaches %s could buy", listen);
 	return EXIT_CODE_USAGE;
 }
 

@@ -73,7 +73,7 @@ keys_read(struct gateway *g)
 	for (size_t i = 0; i < a->count; i++)
 		if (a->list[i].is_bound && conf_bind_client(
 		    (struct conf *)g->conf, a->list[i].name) != 0)
-			fatalx("no memory for the clients");
+			fatalx("out of memory for the clients");
 	if (a->problem[0] != '\0')
 		cli_fail(&g->cli, ACCOUNTS_REPAIR, "%s", a->problem);
 	return a->problem[0] == '\0';

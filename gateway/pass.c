@@ -181,7 +181,7 @@ static void
 send_no_answer(struct pass *p)
 {
 	char	*text = mem_printf("The provider %s: %s. %s",
-		    p->call.is_passed ? "has not answered" : "was not reached",
+		    p->call.is_passed ? "has not responded" : "was not reached",
 		    http_error(&p->call), p->call.is_passed ? "This may have "
 		    "been paid, and payonce keeps nothing of such a call." :
 		    "Nothing was sent.");

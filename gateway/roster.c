@@ -24,7 +24,7 @@ list_ids(struct gateway *g, bool (*fits)(const struct call *), struct buf *ret)
 		if (rc == 0 && c->id[0] != '\0' && fits(c))
 			rc = buf_printf(ret, "%s%s", n++ > 0 ? "," : "", c->id);
 	if (rc != 0 || buf_putc(ret, '}') != 0)
-		fatalx("no memory for the list of calls");
+		fatalx("out of memory for the list of calls");
 	return n;
 }
 

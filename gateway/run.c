@@ -233,7 +233,7 @@ run_closes(struct gateway *g)
 		if (c->run.slot != SLOT_OPEN || (state = state_of(c)) == NULL)
 			continue;
 		if (put_slot(c, state, &list) != 0)
-			fatalx("no memory for the list of calls");
+			fatalx("out of memory for the list of calls");
 		c->run.slot = strcmp(state, "open") == 0 ? SLOT_RENEWING :
 		    SLOT_CLOSING;
 	}

@@ -13,7 +13,7 @@
 #include "common/buf.h"
 #include "common/statedir/recording.h"
 
-#define SPOOL_NO_ROOM	"There is no room for the body: the disk of "	\
+#define SPOOL_NO_ROOM	"There is no space for the body: the disk of "	\
 	"state_dir is nearly full, and the rest is kept for receipts and " \
 	"results. Nothing was bought. Free some space (see payonce doctor), " \
 	"then retry."

@@ -43,7 +43,7 @@ read_price(const struct provider *p, const struct task_context *task,
 	if (rc < 0)
 		return rc;
 	if (v->cost == NULL)
-		return prepare_lacks(v, "the answer has no price");
+		return prepare_lacks(v, "the response has no price");
 	if (!decimal_is_above(v->cost, "0")) {
 		mem_free(v->cost);
 		v->cost = NULL;
@@ -96,8 +96,8 @@ provider_read_upload(const struct provider *p, const struct answer *answer,
 		    &put)) == 0)
 			rc = url_resolve(p->base, put, &url);
 		if (rc == PO_ENOENT || rc == PO_EINVAL)
-			rc = prepare_lacks(&v, "the answer does not say where "
-			    "the file is");
+			rc = prepare_lacks(&v, "the response does not say "
+			    "where the file is");
 	} else if (rc == 0)
 		rc = view_error(&p->submit_rules.error, &view, &v.error);
 	if (rc == 0)

@@ -368,7 +368,7 @@ check_name(struct compile *c, const char *name)
 			return;
 	}
 	if ((near = text_nearest(name, names, i)) != NULL)
-		fault(c, name, "there is no such key; the nearest one is %s",
+		fault(c, name, "there is no such key; the closest match is %s",
 		    near);
 	else
 		fault(c, name, "there is no such key; see provider.conf(5)");
@@ -568,7 +568,7 @@ check_submit(struct compile *c)
 		fault(c, "submit.url", "expected a URL, found nothing");
 	if (p->is_sync && (has_id || p->poll.urls.count > 0))
 		fault(c, "submit.sync", "expected neither submit.id nor "
-		    "poll.url: the answer is the result");
+		    "poll.url: the response is the result");
 	if (!p->is_sync && !has_id)
 		fault(c, "submit.id", "expected a selector of the request id "
 		    "(or submit.sync = yes), found nothing");
@@ -606,8 +606,8 @@ check_poll(struct compile *c)
 		    "same");
 	if (p->poll_rules.words[POLL_DONE].count == 0 &&
 	    p->poll_rules.preds[POLL_DONE].count == 0)
-		fault(c, "poll.done", "expected the words of a finished job, "
-		    "found nothing");
+		fault(c, "poll.done", "expected the status values of a "
+		    "finished job, found nothing");
 }
 
 /*
@@ -663,7 +663,7 @@ check_cancel(struct compile *c)
 		return;
 	if (p->is_sync)
 		fault(c, "cancel.url", "expected no submit.sync: nothing can "
-		    "be canceled once the answer is there");
+		    "be canceled once the response has arrived");
 	if (!names_request(&p->cancel))
 		fault(c, "cancel.url", "expected {id}, {own} or "
 		    "{saved:cancel_url} in it, or every task would cancel the "
@@ -738,8 +738,8 @@ check_quote(struct compile *c)
 	if (url_path(c, "submit.url", &submit) == len &&
 	    strncmp(quote, submit, len) == 0)
 		fault(c, "quote.url", "expected another address than that of "
-		    "submit.url: what asks for a price there buys as soon as "
-		    "its flag gets lost");
+		    "submit.url: a quote sent there would be a purchase if its "
+		    "flag were lost");
 }
 
 static void
@@ -802,7 +802,7 @@ check_urls(struct compile *c, const char *key, const struct templates *list)
 	size_t i = 0;
 
 	if (urls_use(list, PLACE_KEY))
-		fault(c, key, "{key} belongs into a header: URLs are logged");
+		fault(c, key, "{key} belongs in a header: URLs are logged");
 	for (i = 0; i < list->count; i++) {
 		text = list->v[i].count > 0 ? list->v[i].parts[0].text : NULL;
 		if (text == NULL || list->v[i].parts[0].place != PLACE_TEXT ||

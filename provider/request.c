@@ -293,7 +293,7 @@ build_call(const struct provider *p, const struct call *call,
 		rc = jtext_clean(task->input, task->input_len, &input);
 		scope.input = jtext_of(&input);
 		if (rc == PO_EINVAL)
-			scope.error = mem_strdup("the input is no JSON");
+			scope.error = mem_strdup("the input is not JSON");
 		else if (rc == PO_ERANGE) {
 			scope.error = mem_printf("the input is deeper than %d "
 			    "levels", JTEXT_DEPTH);

@@ -418,7 +418,7 @@ part_parse(const char **at, struct predicate_part *part, const char **ret_why)
 		return rc;
 	*at = end;
 	if (part->op == PART_ABOVE && num_decimal_check(part->text) != 0) {
-		*ret_why = "a number behind >";
+		*ret_why = "a number after >";
 		return PO_EINVAL;
 	}
 	return 0;

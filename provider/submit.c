@@ -321,8 +321,8 @@ id_fault(const struct view *view, const char *id)
 		return "accepted, but the body is JSON of more than 64 levels";
 	if (id == NULL)
 		return view->body.at == NULL ?
-		    "accepted, but the body is no JSON" :
-		    "accepted, but the answer has no id";
+		    "accepted, but the body is not JSON" :
+		    "accepted, but the response has no id";
 	if (id[0] == '\0')
 		return "accepted, but the id is empty";
 	if (strlen(id) > PROVIDER_ID_MAX)
@@ -421,7 +421,7 @@ submit_read_urls(const struct provider *p, const struct view *view,
 		return rc;
 	v->reason = mem_strdup(is_poll_foreign ? "foreign_poll_url" :
 	    "foreign_url");
-	v->error = mem_strdup("the answer has a URL at a host that neither "
+	v->error = mem_strdup("the response has a URL at a host that neither "
 	    "hosts nor key_hosts names; it was not kept");
 	return v->reason == NULL || v->error == NULL ? PO_ENOMEM : 0;
 }

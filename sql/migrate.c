@@ -105,7 +105,7 @@ try_roles(PGconn *conn, char **ret_error)
 	    strcmp(state, "23505") == 0))
 		rc = PO_EAGAIN;
 	else
-		rc = explain(ret_error, mem_printf("%s cannot make payonce's "
+		rc = explain(ret_error, mem_printf("%s cannot create payonce's "
 		    "roles (%s): %s;", PQuser(conn), state != NULL ?
 		    PQresultErrorField(made, PG_DIAG_MESSAGE_PRIMARY) :
 		    "the connection was lost", missing), PO_EPERM);

@@ -18,11 +18,11 @@ static const struct {
 	const char	*remedy;
 } remedies[] = {
 	{ "role \"", "does not exist",
-	    "make that login (CREATE ROLE ... LOGIN; `payonce setup` makes "
-	    "that of the service), or name one with user=; without it "
-	    "PostgreSQL takes the name of the calling user" },
+	    "create that login (CREATE ROLE ... LOGIN; `payonce setup` creates "
+	    "the service's), or name one with user=; without it PostgreSQL "
+	    "takes the name of the calling user" },
 	{ "database \"", "does not exist",
-	    "make it (createdb), then run `payonce migrate`; or name another "
+	    "create it (createdb), then run `payonce migrate`; or name another "
 	    "one with dbname=" },
 	{ "not permitted to log in", NULL,
 	    "ALTER ROLE ... LOGIN, or name another login with user=" },
@@ -35,27 +35,28 @@ static const struct {
 	    "put the password into ~/.pgpass of the calling user, or name "
 	    "a file of that user with passfile= (mode 600)" },
 	{ "authentication failed", NULL,
-	    "pg_hba.conf of the server lets in only who is called like the "
-	    "role: call as that user, or change pg_hba.conf and reload it" },
+	    "pg_hba.conf of the server admits only the system user with the "
+	    "role's name: run it as that user, or change pg_hba.conf and "
+	    "reload it" },
 	{ "pg_hba.conf", NULL,
 	    "add a line for this host, user and database to pg_hba.conf of "
 	    "the server and reload it" },
 	{ "too many", NULL,
-	    "raise max_connections, or put a pooler between; payonced takes "
-	    "three connections" },
+	    "raise max_connections, or use a pooler; payonced takes three "
+	    "connections" },
 	{ "connection slots", NULL,
-	    "raise max_connections, or put a pooler between; payonced takes "
-	    "three connections" },
-	{ "starting up", NULL, "wait: the server starts" },
-	{ "recovery", NULL, "wait: the server recovers" },
+	    "raise max_connections, or use a pooler; payonced takes three "
+	    "connections" },
+	{ "starting up", NULL, "wait: the server is starting" },
+	{ "recovery", NULL, "wait: the server is recovering" },
 	{ "shutting down", NULL, "start PostgreSQL again" },
 	{ "could not translate host name", NULL,
 	    "correct host=, or the name service of this machine" },
 	{ "timeout expired", NULL,
-	    "see that host= and port= are right and that no firewall stands "
-	    "between" },
+	    "check host= and port=, and that no firewall blocks the "
+	    "connection" },
 	{ "No such file or directory", NULL,
-	    "start PostgreSQL, or name the folder of its socket with host= "
+	    "start PostgreSQL, or name the directory of its socket with host= "
 	    "(Debian: /var/run/postgresql)" },
 	{ "Connection refused", NULL,
 	    "start PostgreSQL, or correct host= and port=" },
@@ -78,8 +79,8 @@ remedy_connect(const char *message)
 		    (remedies[i].other == NULL ||
 		    strstr(message, remedies[i].other) != NULL))
 			return remedies[i].remedy;
-	return "see that PostgreSQL runs and that the connection string is "
-	    "right";
+	return "check that PostgreSQL is running and that the connection "
+	    "string is right";
 }
 
 const char *
@@ -94,10 +95,10 @@ remedy_migrate(int rc, const char *error)
 	if (rc == PO_EPERM)
 		return "let an administrator of the server run these "
 		    "statements, or give this role CREATEROLE until `payonce "
-		    "migrate` has made them; then call it again";
+		    "migrate` has created them; then run it again";
 	if (error != NULL && (strstr(error, "permission denied") != NULL ||
 	    strstr(error, "must be owner") != NULL))
-		return "call it as the owner of the database: payonce -d "
+		return "run it as the owner of the database: payonce -d "
 		    "'dbname=... user=OWNER' migrate; `payonce setup` does so "
 		    "on a host with its own PostgreSQL";
 	return NULL;

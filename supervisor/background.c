@@ -80,16 +80,15 @@ background_run(struct super *super)
 		return;
 	if (super->state == SUPER_STARTING) {
 		code = EXIT_CODE_FAILED;
-		log_warnx("is not ready yet, and goes on trying in the "
-		    "background");
+		log_warnx("not ready yet; still trying in the background");
 	}
 	/* a terminal must not wait for the end of our stderr */
 	log_copy_to_stderr(false);
 	null = open("/dev/null", O_RDWR | O_CLOEXEC);
 	if (null == -1 || dup2(null, STDERR_FILENO) == -1)
-		log_warn("keeps the stderr that it was started with");
+		log_warn("keeping the original stderr");
 	fd_close(&null);
 	if (write(super->starter_fd, &code, 1) != 1)
-		log_debug("nobody waits for the start any more");
+		log_debug("the parent process no longer waits for the start");
 	fd_close(&super->starter_fd);
 }

@@ -95,7 +95,7 @@ control_open(struct super *super)
 		    control_on_accept, c, LEV_OPT_CLOSE_ON_FREE |
 		    LEV_OPT_CLOSE_ON_EXEC, 0, fd);
 	if (c->listener == NULL) {
-		log_warn("goes on without the control socket %s",
+		log_warn("continuing without the control socket %s",
 		    c->address.sun_path);
 		fd_close(&fd);
 		mem_free(c);
@@ -213,7 +213,7 @@ control_on_accept(struct evconnlistener *listener, evutil_socket_t fd,
 		log_warnx("control: uid=%ld pid=%ld is refused",
 		    (long)cl->peer.uid, (long)cl->peer.pid);
 		control_refuse(cl, "only root and the user that payonced runs "
-		    "as may ask; use sudo");
+		    "as may do this; use sudo");
 		return;
 	}
 	if (bufferevent_enable(cl->bev, EV_READ) != 0)
@@ -226,7 +226,7 @@ control_on_error(struct evconnlistener *listener, void *arg)
 {
 	struct control *c = arg;
 
-	log_warn("control: cannot take a caller, tries again");
+	log_warn("control: cannot accept a connection; retrying");
 	c->rests_until = mono_add_ms(mono_now(), CONTROL_REST_MS);
 	(void)evconnlistener_disable(listener);
 }
@@ -255,8 +255,8 @@ control_on_read(struct bufferevent *bev, void *arg)
 			    (long)cl->peer.uid, (long)cl->peer.pid,
 			    control_verb_name(cl->verb));
 	} else
-		control_refuse(cl, "there is no such verb; state, reload, "
-		    "drain, retire, health and ready are");
+		control_refuse(cl, "there is no such verb; use state, reload, "
+		    "drain, retire, health or ready");
 	free(line);	/* evbuffer_readln(3) allocated it */
 }
 
@@ -355,7 +355,7 @@ control_do(struct control_client *cl)
 		super->is_retiring |= cl->verb == CONTROL_RETIRE;
 		super->is_draining = true;
 		cl->state = CLIENT_DRAINING;
-		err = buf_printf(&told, "waits for %lu tasks in hand\n",
+		err = buf_printf(&told, "waiting for %lu tasks in flight\n",
 		    task_count(super));
 		(void)bufferevent_set_timeouts(cl->bev, NULL, NULL);
 		break;

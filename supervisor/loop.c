@@ -26,7 +26,8 @@ on_tick(evutil_socket_t fd, short what, void *arg)
 	 * are waiting in the channels.
 	 */
 	if (mono_diff_ms(mono_now(), super->last_tick) > 2 * SUPER_TICK_MS) {
-		log_info("was away for %lld ms, hears its workers first",
+		log_info("stalled for %lld ms; reading the workers' messages "
+		    "first",
 		    (long long)mono_diff_ms(mono_now(), super->last_tick));
 		child_forgive_all(super);
 	}
@@ -92,7 +93,7 @@ loop_run(struct super *super)
 	int rc = 0;
 
 	if (set_tick(super) != 0) {
-		log_warnx("cannot watch events, leaves: out of memory");
+		log_warnx("cannot watch events, exiting: out of memory");
 		return PO_ENOMEM;
 	}
 	db_start(super->db);

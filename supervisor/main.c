@@ -122,7 +122,7 @@ read_conf(const char *path)
 		return conf;
 	}
 	if (err == PO_ENOMEM)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	(void)fprintf(stderr, "payonced: %s%s", errors != NULL ? errors :
 	    po_strerrno(err), errors != NULL && *errors != '\0' &&
 	    errors[strlen(errors) - 1] == '\n' ? "" : "\n");
@@ -168,7 +168,7 @@ allow_files(void)
 		return;
 	fds.rlim_cur = fds.rlim_max < FILES_MAX ? fds.rlim_max : FILES_MAX;
 	if (setrlimit(RLIMIT_NOFILE, &fds) != 0)
-		log_warn("cannot open more files than usual, goes on without");
+		log_warn("cannot raise the limit on open files; continuing");
 }
 
 /* What a worker could not use against others, its supervisor lacks, too. */
@@ -180,8 +180,8 @@ fence_in(const struct conf *conf)
 	if (fence_calls() != 0)
 		fatal("%s", fence_why());
 	if (fence_rights() != 0)
-		fatal("cannot give away the rights of root (capabilities); set "
-		    "sandbox = no in payonce.conf to keep them");
+		fatal("cannot drop root's capabilities; set sandbox = no in "
+		    "payonce.conf to keep them");
 }
 
 int
@@ -215,7 +215,7 @@ main(int argc, char **argv, char **envp)
 	if (o.setting != NULL)
 		return print_setting(conf, o.setting);
 	if (o.is_test) {
-		(void)printf("%s is good (keys, folders and database: "
+		(void)printf("%s is good (keys, directories and database: "
 		    "payonce doctor)\n", o.conf_path);
 		conf_free(&conf);
 		return EXIT_CODE_OK;
@@ -242,7 +242,7 @@ main(int argc, char **argv, char **envp)
 	statedir_lock(&super);
 	fence_in(conf);
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0)
-		log_warn("cannot become a subreaper, goes on without");
+		log_warn("cannot become a subreaper; continuing");
 	err = signals_init(&super);
 	if (err == 0)
 		err = db_new(&super, &super_db_hooks, &super.db);

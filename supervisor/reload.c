@@ -124,7 +124,7 @@ check_user(const char *path, const struct conf *conf, char **ret_errors)
 		    "up: %s", path, conf->user, strerror(errno));
 	else if (err != 0)
 		*ret_errors = mem_printf("%s: user: expected a user of this "
-		    "machine, found \"%s\"; make it (`payonce setup`, or "
+		    "machine, found \"%s\"; create it (`payonce setup`, or "
 		    "adduser --system --group %s), or name another", path,
 		    conf->user, conf->user);
 	return err == 0 ? 0 : PO_EINVAL;
@@ -144,8 +144,8 @@ check_share(const char *path, const struct conf *conf, char **ret_errors)
 	if (err == 0 && conf->shares_files && (stat(share, &other) != 0 ||
 	    stat(conf->state_dir, &own) != 0 || own.st_dev == other.st_dev)) {
 		*ret_errors = mem_printf("%s: shared_artifacts: nothing is "
-		    "mounted at %s; mount the folder there that all hosts "
-		    "share, or leave this key out", path, share);
+		    "mounted at %s; mount the shared directory there, or leave "
+		    "this key out", path, share);
 		err = PO_EINVAL;
 	}
 	mem_free(share);
@@ -185,7 +185,7 @@ reload_run(struct super *super, struct buf *told)
 
 	super->got_reload = false;
 	if (super->state >= SUPER_STOPPING) {
-		tell(told, "payonced is leaving; the next start reads %s",
+		tell(told, "payonced is shutting down; the next start reads %s",
 		    super->conf_path);
 		return PO_EBUSY;
 	}

@@ -32,7 +32,7 @@ path_of(const struct super *super, const char *name)
 	    *name != '\0' ? "/" : "", name);
 
 	if (path == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	return path;
 }
 
@@ -48,8 +48,9 @@ owner_ids(const struct super *super, uid_t *ret_uid, gid_t *ret_gid)
 		return;
 	err = priv_find(user, ret_uid, ret_gid);
 	if (err == PO_ENOENT)
-		fatalx("user \"%s\" of the configuration does not exist; make "
-		    "it (`payonce setup` does) or change \"user\"", user);
+		fatalx("user \"%s\" of the configuration does not exist; "
+		    "create it (`payonce setup` does) or change \"user\"",
+		    user);
 	if (err != 0)
 		fatal("cannot look up user \"%s\"", user);
 }
@@ -71,7 +72,8 @@ check_passage(const struct super *super)
 
 	if (priv_call(super->conf->user, cannot_write, path) > 0)
 		fatalx("user %s cannot write into %s: let it pass through "
-		    "each folder above (chmod o+x)", super->conf->user, path);
+		    "each parent directory (chmod o+x)",
+		    super->conf->user, path);
 	mem_free(path);
 }
 
@@ -94,12 +96,13 @@ statedir_make(struct super *super)
 		log_warnx("workers and local programs run as root: set "
 		    "\"user\" in the configuration");
 	if (fd_mkdir_p(path, 0755) != 0)
-		fatal("cannot make %s; make it, or set \"state_dir\"", path);
+		fatal("cannot create %s; create it, or set \"state_dir\"",
+		    path);
 	mem_free(path);
 	for (i = 0; i < sizeof(theirs) / sizeof(theirs[0]); i++) {
 		path = path_of(super, theirs[i]);
 		if (fd_mkdir_p(path, 0750) != 0)
-			fatal("cannot make %s" OURS, path);
+			fatal("cannot create %s" OURS, path);
 		if (uid != (uid_t)-1 && chown(path, uid, gid) != 0)
 			fatal("cannot give %s to user %s; where root has no "
 			    "capabilities, start payonced as that user", path,
@@ -131,7 +134,7 @@ write_run_file(struct super *super, const char *text)
 	int fd = -1;
 
 	if (path == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	if (fd_mkdir_p(super->conf->run_dir, 0755) == 0)
 		fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC,
 		    0644);
@@ -174,8 +177,8 @@ statedir_lock(struct super *super)
 	if (err == PO_EBUSY)
 		refuse_second(path, super->lock_fd);
 	if (err != 0)
-		fatal("cannot lock %s; state_dir lies on a file system of "
-		    "this machine", path);
+		fatal("cannot lock %s; state_dir must be on a local file "
+		    "system", path);
 	n = snprintf(text, sizeof(text), "%ld\n", (long)getpid());
 	if (ftruncate(super->lock_fd, 0) != 0 ||
 	    pwrite(super->lock_fd, text, (size_t)n, 0) != n)
@@ -195,7 +198,7 @@ host_name(void)
 	size_t i = 0;
 
 	if (gethostname(name, sizeof(name)) != 0)
-		fatal("cannot tell the name of this host");
+		fatal("cannot determine the host name");
 	name[sizeof(name) - 1] = '\0';
 	for (i = 0; name[i] != '\0'; i++)
 		if ((unsigned char)name[i] <= ' ' || name[i] == '/' ||
@@ -203,7 +206,7 @@ host_name(void)
 			name[i] = '_';
 	copy = mem_strdup(name[0] != '\0' ? name : "localhost");
 	if (copy == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	return copy;
 }
 
@@ -214,7 +217,7 @@ make_id(const struct super *super, const char *path)
 	    (unsigned int)arc4random());
 
 	if (id == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	if (fd_replace_file(super->conf->state_dir, "host_id", id) != 0)
 		fatal("cannot write %s" OURS, path);
 	return id;
@@ -244,7 +247,7 @@ statedir_owner(struct super *super)
 	super->host = id;
 	super->owner = mem_printf("%s#%08x", id, (unsigned int)arc4random());
 	if (super->owner == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	mem_free(path);
 }
 
@@ -257,7 +260,7 @@ statedir_stop(struct super *super)
 	int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 
 	if (fd == -1 || fcntl(fd, F_SETLK, &lock) == -1)
-		log_warn("cannot lock %s/host_id, so the gateway goes on "
-		    "taking calls", super->conf->state_dir);
+		log_warn("cannot lock %s/host_id, so the gateway still accepts "
+		    "calls", super->conf->state_dir);
 	mem_free(path);
 }

@@ -71,7 +71,7 @@ static void
 stop_begin(struct super *super)
 {
 	if (super->got_stop == 0)
-		log_info("drains: waits for all that is sent");
+		log_info("draining: waiting for all sent requests");
 	super->state = SUPER_STOPPING;
 	super->is_retiring |= super->conf->retires_on_stop;
 	statedir_stop(super);
@@ -83,7 +83,7 @@ stop_begin(struct super *super)
 static void
 stop_set_deadline(struct super *super)
 {
-	log_info("stops: waits at most %d s for what is sent",
+	log_info("stopping: waiting at most %d s for sent requests",
 	    super->conf->stop_timeout_s);
 	super->stop_deadline = mono_add_ms(mono_now(),
 	    (int64_t)super->conf->stop_timeout_s * 1000);
@@ -182,7 +182,8 @@ stop_run(struct super *super)
 	if (super->got_stop == 0 && !super->is_draining)
 		return;
 	if (super->got_stop > 1 && super->state < SUPER_DONE) {
-		log_info("leaves at once: the workers finish what they sent");
+		log_info("exiting at once: the workers finish their sent "
+		    "requests");
 		super->state = SUPER_DONE;
 		return;
 	}
@@ -196,9 +197,9 @@ stop_run(struct super *super)
 		/* Without a database nothing more can be handed back. */
 		if (RB_EMPTY(&super->tasks) && (db_is_quiet(super->db) ||
 		    !db_is_up(super->db)) && services_stop(super))
-			stop_leave(super, "everything is handed back");
+			stop_leave(super, "all tasks are released");
 		else if (stop_is_over(super))
-			stop_leave(super, "stop_timeout is over");
+			stop_leave(super, "stop_timeout has expired");
 	}
 	if (super->state == SUPER_LEAVING) {
 		stop_children(super);

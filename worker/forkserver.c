@@ -52,14 +52,14 @@ forkserver_run(const struct worker *w, const char *ca_file)
 	bool is_open = true;
 
 	if (fcntl(PROTO_FD, F_SETFL, 0) == -1)
-		fatal("descriptor %d is no channel", PROTO_FD);
+		fatal("descriptor %d is not a channel", PROTO_FD);
 	trust_warm_up(ca_file);
 	setproctitle("%s fork server", w->kind);
 	while (is_open && read(PROTO_FD, &request, 1) == 1) {
 		pid_t pid = -1;
 
 		if (fd_pair(channel) != 0)
-			fatal("cannot make a channel for a worker");
+			fatal("cannot create a channel for a worker");
 		if ((pid = fork_orphan(channel)) != 0)
 			is_open = handoff_send(PROTO_FD, &pid, sizeof(pid),
 			    channel, 1) == 0;

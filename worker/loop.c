@@ -50,11 +50,11 @@ loop_run(struct worker *w)
 
 	w->exit_code = EXIT_CODE_FATAL;
 	if ((w->base = event_base_new()) == NULL)
-		fatal("cannot make an event loop");
+		fatal("cannot create an event loop");
 	if ((rc = chan_new(PROTO_FD, S2W, &w->chan)) == PO_ENOMEM)
-		fatalx("no memory for the channel");
+		fatalx("out of memory for the channel");
 	if (rc < 0)
-		fatal("descriptor %d is no channel: payonced starts this "
+		fatal("descriptor %d is not a channel: payonced starts this "
 		    "program", PROTO_FD);
 	w->ev_read = event_new(w->base, PROTO_FD, EV_READ | EV_PERSIST,
 	    loop_on_read, w);
@@ -236,9 +236,9 @@ loop_beat(struct worker *w)
 	 * stays, because it only waits for the answer.
 	 */
 	if ((w->role == ROLE_POLL || m.tasks == 0) && sandbox_is_stale()) {
-		log_warnx("the name service's files were replaced, and the "
-		    "new ones are closed to this worker: leaves, another one "
-		    "goes on");
+		log_warnx("the name service's files were replaced, and this "
+		    "worker may not read the new ones; exiting, another worker "
+		    "takes over");
 		loop_leave(w, EXIT_CODE_FATAL);
 		return;
 	}
@@ -246,7 +246,7 @@ loop_beat(struct worker *w)
 	if (!loop_is_heard(w))
 		return;
 	if ((rc = msg_pack_beat(chan_out(w->chan), &m)) < 0) {
-		log_warnx("cannot beat: %s", po_strerror(rc));
+		log_warnx("cannot send a heartbeat: %s", po_strerror(rc));
 		return;
 	}
 	loop_send(w);
@@ -434,7 +434,7 @@ loop_orphan(struct worker *w, int rc)
 	if (w->is_orphan || w->is_leaving)
 		return;
 	if (rc != PO_EOF)
-		log_warnx("channel: %s, ends without the supervisor",
+		log_warnx("channel: %s; finishing without the supervisor",
 		    po_strerrno(rc));
 	w->is_orphan = true;
 	(void)event_del(w->ev_read);
@@ -454,7 +454,7 @@ loop_bad(struct worker *w, const char *what, int rc)
 		log_warnx("payonced speaks another protocol version than %d: "
 		    "install both programs from one release", PROTO_VERSION);
 	else
-		log_warnx("channel: %s: %s, leaving", what, po_strerrno(rc));
+		log_warnx("channel: %s: %s, exiting", what, po_strerrno(rc));
 	loop_leave(w, rc == PO_ENOMEM || rc == PO_EIO ? EXIT_CODE_FATAL :
 	    EXIT_CODE_PROTO);
 }

@@ -90,7 +90,7 @@ main(int argc, char *argv[], char *envp[])
 	log_init("payonce-worker", true, debug);
 	w.kind = mem_strdup(kind);
 	if (w.kind == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	if ((code = main_read_secret(&w)) != 0) {
 		mem_free(w.kind);
 		return code;
@@ -101,7 +101,7 @@ main(int argc, char *argv[], char *envp[])
 	main_ignore_signals();
 	/* may fail for the life of the process: not first with a paid file */
 	if (sha256_text("", 0, sum) < 0)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	if (!is_server || forkserver_run(&w, ca_file)) {
 		w.is_forked = is_server;
 		if (w.is_sandboxed && w.ops == &webhook_ops)
@@ -121,7 +121,7 @@ main_usage(void)
 	(void)fprintf(stderr, "usage: payonce-worker -r submit|poll|exec|store "
 	    "-k KIND [-s SECRETFILE | -x SECRETSDIR] [-u USER] "
 	    "[-f [-c CAFILE]] [-edn]\n"
-	    "payonced starts this program; it is no use alone.\n");
+	    "payonced starts this program; do not run it directly.\n");
 	exit(EXIT_CODE_USAGE);
 }
 

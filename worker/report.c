@@ -240,7 +240,7 @@ report_sent(struct worker *w, const struct job *j, const char *name, int rc)
 		return;
 	if (rc < 0) {
 		log_warnx("task=%llu attempt=%llu cannot report %s: %s; "
-		    "leaving, the row and the receipt decide",
+		    "exiting, the row and the receipt decide",
 		    (unsigned long long)j->task,
 		    (unsigned long long)j->attempt, name, po_strerror(rc));
 		loop_leave(w, EXIT_CODE_FATAL);

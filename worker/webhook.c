@@ -138,7 +138,7 @@ assign(struct worker *w, const struct msg_assign *m)
 	h->call = (struct http_call){ .on_data = discard, .on_done = on_done,
 	    .arg = h };
 	if (job_init(&h->job, m) != 0 || h->job.input == NULL) {
-		log_warnx("task=%llu cannot be taken, leaving",
+		log_warnx("task=%llu cannot be taken, exiting",
 		    (unsigned long long)m->task);
 		loop_leave(w, EXIT_CODE_FATAL);
 	} else if (!h->has_key)

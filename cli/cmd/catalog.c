@@ -71,8 +71,8 @@ cmd_catalog(struct cli *cli, int argc, char **argv)
 	if (cli->is_json)
 		json_print_rows(res);
 	else if (PQntuples(res) == 0)
-		(void)printf("no prices: payonced has told the database of no "
-		    "kind with a provider\n");
+		(void)printf("no prices: no host has registered a kind with a "
+		    "provider\n");
 	else
 		rc = catalog_table(cli, res);
 	PQclear(res);

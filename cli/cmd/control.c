@@ -29,8 +29,8 @@ find_run_dir(struct cli *cli, const char *given)
 
 	if (given != NULL)
 		return mem_strdup(given);
-	conf = db_conf(cli, "correct the file; payonced goes on with the old "
-	    "one; --run-dir DIR works without it",
+	conf = db_conf(cli, "correct the file; payonced keeps its current "
+	    "configuration; --run-dir DIR works without it",
 	    "give -c FILE, or --run-dir DIR");
 	s = conf != NULL ? mem_strdup(conf->run_dir) : NULL;
 	conf_free(&conf);
@@ -43,10 +43,10 @@ explain(const struct cli *cli, const char *path)
 	if (errno == ENOENT || errno == ECONNREFUSED)
 		cli_fail(cli, "start payonced; if it runs, name its "
 		    "run_dir by -c FILE or --run-dir DIR", "no payonced "
-		    "answers at %s", path);
+		    "is listening at %s", path);
 	else if (errno == EACCES || errno == EPERM)
 		cli_fail(cli, "use sudo: only root and the user that payonced "
-		    "runs as may ask", "%s: %s", path, strerror(errno));
+		    "runs as may do this", "%s: %s", path, strerror(errno));
 	else
 		cli_fail(cli, "signals do the same, see payonced(8)", "%s: "
 		    "%s", path, strerror(errno));
@@ -137,10 +137,10 @@ tell(struct cli *cli, enum control_verb verb, const char *text)
 		text += sizeof(ok) - 1;
 	if (is_ok && verb == CONTROL_DRAIN && (len < sizeof(done) ||
 	    strcmp(text + strlen(text) - (sizeof(done) - 1), done) != 0)) {
-		cli_fail(cli, "the next payonced goes on from the rows and "
+		cli_fail(cli, "the next payonced recovers from the rows and "
 		    "the receipts; nothing is lost as long as state_dir is "
-		    "kept. The log has the cause", "payonced ended before "
-		    "everything was handed back");
+		    "kept. The log has the cause", "payonced exited before it "
+		    "had released all tasks");
 		return EXIT_CODE_FAILED;
 	}
 	if (cli->is_json) {
@@ -149,7 +149,7 @@ tell(struct cli *cli, enum control_verb verb, const char *text)
 		(void)puts("}");
 	} else if (!is_ok)
 		cli_fail(cli, NULL, "%s", *text != '\0' ? text :
-		    "payonced gave no answer");
+		    "payonced did not reply");
 	else if (verb == CONTROL_RELOAD)
 		(void)printf("%sreloaded\n", text);
 	else
@@ -180,7 +180,7 @@ control(struct cli *cli, enum control_verb verb, int argc, char **argv)
 	if (rc == 0)
 		rc = tell(cli, verb, answer);
 	else {
-		cli_fail(cli, "look into its log", "payonced does not answer: "
+		cli_fail(cli, "see its log", "payonced does not reply: "
 		    "%s", rc == PO_EIO ? strerror(errno) : po_strerror(rc));
 		rc = EXIT_CODE_FAILED;
 	}

@@ -20,13 +20,14 @@ static const struct extra {
 	enum colour	 colour;
 	bool		 is_money;
 } extras[] = {
-	{ "estimated", "ESTIMATED", "estimated: what of spent no provider has "
-	    "billed; the estimate stands for it", COLOUR_NONE, true },
-	{ "at_risk", "AT RISK", "at risk: lost answers, charged or not; an "
-	    "invoice lies between spent and both together", COLOUR_YELLOW,
+	{ "estimated", "ESTIMATED", "estimated: the part of spent that is an "
+	    "estimate, since no provider has billed it", COLOUR_NONE, true },
+	{ "at_risk", "AT RISK", "at risk: lost responses that may have been "
+	    "billed; expect an invoice between spent and the sum of both",
+	    COLOUR_YELLOW,
 	    true },
 	{ "unpriced", "UNPRICED", "unpriced: attempts of unknown cost, which "
-	    "no sum holds; give their kinds an estimate", COLOUR_YELLOW,
+	    "are in no total; give their kinds an estimate", COLOUR_YELLOW,
 	    false },
 };
 

@@ -84,7 +84,8 @@ wait_for(struct cli *cli, const char *id)
 		if (wait_is_interrupted()) {
 			(void)snprintf(next, sizeof(next), "`payonce watch %s` "
 			    "follows it again", id);
-			cli_fail(cli, next, "stopped waiting; task %s goes on",
+			cli_fail(cli, next, "stopped waiting; task %s "
+			    "continues",
 			    id);
 			return EXIT_CODE_FAILED;
 		}
@@ -98,8 +99,8 @@ wait_for(struct cli *cli, const char *id)
 	} else if (rc == EXIT_CODE_OK) {
 		print_result(cli, db_text(res, 0, "result"));
 	} else {
-		(void)snprintf(next, sizeof(next), "`payonce show %s` tells "
-		    "its story", id);
+		(void)snprintf(next, sizeof(next), "`payonce show %s` shows "
+		    "its history", id);
 		cli_fail(cli, next, "task %s %s", id, words_status(status));
 	}
 	PQclear(res);
@@ -137,7 +138,7 @@ trial_cost(const PGresult *res)
 	words_money(db_text(res, 0, "cost"), db_text(res, 0, "currency"),
 	    money, sizeof(money));
 	if (!db_bool(res, 0, "is_known"))
-		(void)printf("cost    unknown: no payonced has told of this "
+		(void)printf("cost    unknown: no host has registered this "
 		    "kind yet\n");
 	else if (db_text(res, 0, "provider") == NULL)
 		(void)printf("cost    nothing: a local program\n");
@@ -163,7 +164,7 @@ trial_budget(const struct cli *cli, const PGresult *res, int row)
 	    customer != NULL ? " of " : "", customer != NULL ? customer : "",
 	    left[0] != '\0' ? left : "soft", left[0] != '\0' ? " left of " :
 	    " limit ", limit, db_bool(res, row, "is_over") ? "; it would wait "
-	    "until the budget turns" : "");
+	    "until the budget resets" : "");
 	if (text != NULL)
 		term_wrap(cli, stdout, "budget  ", "        ", text);
 	mem_free(text);
@@ -192,8 +193,8 @@ trial_tell(struct cli *cli, const struct enqueue *e, const char *id)
 		goto out;
 	}
 	if (db_text(res, 0, "dedupe_task") != NULL) {
-		(void)printf("dedupe  task %s has this key (%s): nothing new "
-		    "would be made or paid\n", id, words_status(db_text(res, 0,
+		(void)printf("dedupe  task %s has this key (%s): nothing would "
+		    "be created or bought\n", id, words_status(db_text(res, 0,
 		    "status")));
 		goto out;
 	}
@@ -203,7 +204,7 @@ trial_tell(struct cli *cli, const struct enqueue *e, const char *id)
 	hosts = db_text(res, 0, "hosts");
 	hold = db_text(res, 0, "hold_reason");
 	if (strcmp(hosts, "0") == 0)
-		(void)printf("hosts   none that lives serves the kind %s: it "
+		(void)printf("hosts   no running host serves the kind %s: it "
 		    "would wait\n", e->kind);
 	else
 		(void)printf("hosts   %s serve%s the kind%s%s%s\n", hosts,
@@ -212,7 +213,7 @@ trial_tell(struct cli *cli, const struct enqueue *e, const char *id)
 		    hold != NULL ? "): it would wait" : "");
 	for (i = 0; i < PQntuples(budgets); i++)
 		trial_budget(cli, budgets, i);
-	(void)printf("nothing was made\n");
+	(void)printf("nothing was enqueued\n");
 out:
 	PQclear(budgets);
 	PQclear(res);
@@ -305,9 +306,10 @@ cmd_enqueue(struct cli *cli, int argc, char **argv)
 	    (e.after != NULL && !check_ids(cli, e.after)))
 		return EXIT_CODE_USAGE;
 	if (e.is_wait && e.is_trial)
-		return cli_usage(cli, "--dry-run makes no task to --wait for");
+		return cli_usage(cli, "--dry-run creates no task to --wait "
+		    "for");
 	if (priority > PRIORITY_MAX)
-		return cli_usage(cli, "--priority is %s, but the most is %d "
+		return cli_usage(cli, "--priority is %s, but the maximum is %d "
 		    "(0 goes first)", e.priority, PRIORITY_MAX);
 	if (!when_for_sql(&e.at, WHEN_LOCAL | WHEN_FUTURE, &at))
 		return cli_usage(cli, "--at %s: %s", e.at, at.error);

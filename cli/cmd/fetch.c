@@ -186,7 +186,7 @@ cmd_fetch(struct cli *cli, int argc, char **argv)
 	if (PQntuples(res) > 0)
 		rc = fetch_all(cli, res, is_for_step);
 	else if (res != NULL)
-		cli_fail(cli, "`payonce show` tells its status", "task %s has "
+		cli_fail(cli, "`payonce show` prints its status", "task %s has "
 		    "no result to fetch", argv[0]);
 	if (rc == 0 && cli->is_json)
 		(void)printf("{\"fetched\":%lld}\n", (long long)id);

@@ -129,7 +129,7 @@ job_show(struct cli *cli, const char *job)
 		params[1] = "50";
 	res = db_query(cli, sql_job_steps, 2, params);
 	if (res != NULL && PQntuples(res) == 0) {
-		cli_fail(cli, "`payonce list` shows what there is",
+		cli_fail(cli, "`payonce list` shows the tasks",
 		    "no task has the job %s", job);
 	} else if (res != NULL && params[1] != NULL) {
 		rc = show_text(cli, job, res, NULL);
@@ -168,7 +168,7 @@ job_quote(struct cli *cli, const char *job)
 		quote_put_json(&q);
 		(void)puts("}");
 	} else {
-		(void)printf("to buy  %s\nnothing was made\n",
+		(void)printf("to buy  %s\nnothing was enqueued\n",
 		    quote_text(&q, text));
 	}
 	return EXIT_CODE_OK;

@@ -15,7 +15,7 @@ cmd_metrics(struct cli *cli, int argc, char **argv)
 		return opts_status(rc);
 	if (cli->is_json)
 		return cli_usage(cli, "it has one format, Prometheus' text; "
-		    "`payonce status --json` tells the same to programs");
+		    "`payonce status --json` prints the same as JSON");
 	if ((rc = db_open(cli)) != 0)
 		return rc;
 	buf_init(&b, METRICS_MAX);

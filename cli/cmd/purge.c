@@ -62,9 +62,9 @@ find_before(struct purge *p, const char *age)
 		rc = EXIT_CODE_FAILED;
 	} else if (!db_bool(res, 0, "is_old"))
 		rc = cli_usage(cli, "--older-than must be more than "
-		    "receipt_retention, which is %s seconds: a receipt whose "
-		    "task is gone looks like a database that forgot.  \"%s\" "
-		    "is %s seconds; write days as 90d, months as '6 months'",
+		    "receipt_retention, which is %s seconds: a receipt without "
+		    "its task looks like a lost commit.  \"%s\" is %s seconds; "
+		    "write days as 90d, months as '6 months'",
 		    kept, age, db_text(res, 0, "age_s"));
 	else if ((p->before = mem_strdup(db_text(res, 0, "t"))) == NULL)
 		rc = EXIT_CODE_FAILED;
@@ -100,8 +100,8 @@ check_files(void *arg)
 				    errno == ENOENT);
 
 	if (!is_ok)
-		cli_fail(p->cli, "the tasks stay as they are; put that right "
-		    "and call it again", "cannot remove files in %s: %s",
+		cli_fail(p->cli, "the tasks are unchanged; fix that and run "
+		    "the command again", "cannot remove files in %s: %s",
 		    path != NULL ? path : "state_dir", strerror(errno));
 	mem_free(path);
 	return is_ok ? 0 : EXIT_CODE_FAILED;
@@ -345,8 +345,9 @@ print_summary(const struct purge *p, long long count, const char *hosts)
 
 	if (p->before != NULL)
 		(void)printf("%lld task%s %s, with %s files\n", count, s,
-		    p->is_trial ? "would go" : count == 1 ? "is gone" :
-		    "are gone", count == 1 ? "its" : "their");
+		    p->is_trial ? "would be "
+		    "deleted" : count == 1 ? "was deleted" :
+		    "were deleted", count == 1 ? "its" : "their");
 	if (p->is_expired ? p->cli->conf->retain.content_s > 0 :
 	    p->before == NULL)
 		(void)printf("the content of %lld task%s %s purged\n", erased,

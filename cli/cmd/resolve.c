@@ -47,12 +47,12 @@ check_decision(struct cli *cli, const struct decision *d)
 	if (i == 4)
 		return opts_unknown(cli, "action", d->action, actions, 4);
 	if (d->actor == NULL || d->actor[0] == '\0')
-		return cli_usage(cli, "--actor is missing: who decides?");
+		return cli_usage(cli, "--actor is missing; name who decides");
 	if (d->note == NULL || d->note[0] == '\0')
-		return cli_usage(cli, "--note is missing: on what grounds?");
+		return cli_usage(cli, "--note is missing; give the reason");
 	if (d->request_id != NULL && strcmp(d->request_id, "ID") == 0)
-		return cli_usage(cli, "ID stands for what the provider calls "
-		    "the request: put that in its place");
+		return cli_usage(cli, "replace ID with the provider's request "
+		    "id");
 	if (d->result != NULL && input_check_json(cli, "--result", "it is "
 	    "JSON, such as '{\"artifacts\":[{\"path\":\"/path/of/it.png\"}]}'",
 	    d->result) != 0)
@@ -91,9 +91,10 @@ say_refusal(struct cli *cli, const struct refusal *r)
 	const char	*status;
 
 	if (r->answer == NULL) {
-		cli_fail(cli, "wait for it, or end that worker; --force gives "
-		    "its answer up and may pay twice", "task %s: a worker of "
-		    "this host still waits for the answer of its request",
+		cli_fail(cli, "wait for it, or end that worker; --force "
+		    "discards its response and may pay twice",
+		    "task %s: a worker of "
+		    "this host is still waiting for its response",
 		    r->id);
 		return;
 	}
@@ -297,7 +298,7 @@ is_agreed(const struct cli *cli, int n, const struct decision *d)
 		    strcmp(answer, "yes\n") == 0)
 			return true;
 	}
-	cli_fail(cli, "with --yes it is done without a question",
+	cli_fail(cli, "--yes confirms without a prompt",
 	    "nothing was decided");
 	return false;
 }
@@ -368,8 +369,8 @@ cmd_resolve(struct cli *cli, int argc, char **argv)
 	    (n != 1 && (rc = check_single(cli, &d)) != 0))
 		return rc;
 	if (has_filter == (n > 0))
-		return cli_usage(cli, has_filter ? "give ids, or what the "
-		    "tasks have in common, not both" : "which tasks? Give "
+		return cli_usage(cli, has_filter ? "give ids or filters, not "
+		    "both" : "which tasks? Give "
 		    "their ids, or --kind, --provider, --reason or --since");
 	if ((rc = db_open(cli)) != 0)
 		return rc;

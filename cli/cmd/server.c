@@ -40,7 +40,8 @@ cmd_server(struct cli *cli, int argc, char **argv)
 			args[n++] = argv[i];
 		(void)execv(path, (char *const *)(uintptr_t)args);
 	}
-	cli_fail(cli, "`make install`, or name its folder in PAYONCE_LIBEXEC",
+	cli_fail(cli, "`make install`, or name its directory in "
+	    "PAYONCE_LIBEXEC",
 	    "%s cannot be run: %s", name, strerror(errno));
 	mem_free(path);
 	mem_free(args);

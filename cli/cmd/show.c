@@ -135,22 +135,22 @@ why_pending(struct cli *cli, const PGresult *res)
 		return mem_printf("not before %s from now", span);
 	if (hold != NULL)
 		return mem_printf("waits: its kind is held (%s); `payonce "
-		    "status` shows the way back", hold);
+		    "status` shows how to resume it", hold);
 	if (advice != NULL)
 		return mem_printf("waits for the files of its parents, on %s: "
 		    "%s", files, advice);
 	if (!kind_is_served(cli, kind))
-		return mem_printf("waits: no living host serves the kind %s; "
+		return mem_printf("waits: no running host serves the kind %s; "
 		    "start payonced with a `kind %s` in its configuration, or "
 		    "`payonce cancel %s`", kind, kind, db_text(res, 0, "id"));
 	if (pause > 0)
 		return mem_printf("waits: its kind pauses for %s; `payonce "
-		    "status` tells why", span);
+		    "status` shows why", span);
 	if (db_bool(res, 0, "is_barred"))
-		return mem_strdup("waits: the database may have forgotten "
-		    "that it was paid; `payonce status` names the hosts that "
-		    "are awaited");
-	return mem_printf("waits for a free place%s%s", files[0] != '\0' ?
+		return mem_strdup("waits: the database may have lost the "
+		    "record of its payment; `payonce status` names the hosts "
+		    "that are awaited");
+	return mem_printf("waits for a free slot%s%s", files[0] != '\0' ?
 	    " where its parents' files are, on " : "", files);
 }
 
@@ -170,11 +170,11 @@ outlook(struct cli *cli, const PGresult *res)
 			text = advice_text(cli, why);
 		mem_free(why);
 	} else if (db_text(res, 0, "files_advice") != NULL) {
-		text = mem_printf("its result is here, and the files of it are "
-		    "on %s: %s", db_text(res, 0, "files_host"), db_text(res,
+		text = mem_printf("its result is saved, and its files are on "
+		    "%s: %s", db_text(res, 0, "files_host"), db_text(res,
 		    0, "files_advice"));
 	} else if (owner != NULL && lease >= 0) {
-		text = mem_printf("in the hands of %s; if that dies, another "
+		text = mem_printf("leased to %s; if that host dies, another "
 		    "takes over within %s", owner, span);
 	} else if (owner != NULL) {
 		text = mem_printf("its lease (%s) ran out %s ago; the next "
@@ -190,8 +190,8 @@ outlook(struct cli *cli, const PGresult *res)
 	}
 	if (db_text(res, 0, "cancel_requested_at") != NULL &&
 	    !words_is_ended(status))
-		fact(cli, "cancel", "somebody wants it canceled; what came of "
-		    "that so far stands below");
+		fact(cli, "cancel", "a cancel was requested; see the events "
+		    "below");
 	if (strcmp(status, "SUBMITTED") == 0 &&
 	    db_text(res, 0, "deadline_s") != NULL) {
 		words_span(db_i64(res, 0, "deadline_s", 0), span,
@@ -377,7 +377,7 @@ cmd_show(struct cli *cli, int argc, char **argv)
 	if ((res = db_query(cli, sql_show_task, 1, params)) == NULL)
 		goto out;
 	if (PQntuples(res) == 0) {
-		cli_fail(cli, "`payonce list` shows what there is",
+		cli_fail(cli, "`payonce list` shows the tasks",
 		    "there is no task %s", argv[0]);
 		goto out;
 	}

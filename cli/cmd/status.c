@@ -94,9 +94,9 @@ static const struct {
 	const char	*reason;
 	const char	*before;
 } holds[] = {
-	{ "account", "put that right, then reload payonced, or " },
-	{ "breaker", "see that the provider is well again, then (one more "
-	    "such answer holds it again) " },
+	{ "account", "fix that, then reload payonced, or " },
+	{ "breaker", "check that the provider has recovered, then (one more "
+	    "such response holds it again) " },
 };
 
 static void	print_json(PGresult *const *, int count);
@@ -299,7 +299,7 @@ spend_list(const PGresult *res)
 		    today);
 		if (at_risk != NULL && strspn(at_risk, "0.") !=
 		    strlen(at_risk))
-			(void)printf("; at risk in lost answers %s", risk);
+			(void)printf("; at risk in lost responses %s", risk);
 		if (db_i64(res, i, "unpriced", 0) > 0)
 			(void)printf("; requests without a price: %s",
 			    db_text(res, i, "unpriced"));
@@ -334,7 +334,7 @@ budgets_list(const struct cli *cli, const PGresult *res, const char *command)
 			(void)printf("%s%s: %s of %s", customer != NULL ?
 			    " for " : "", clean != NULL ? clean : "", used,
 			    limit);
-		(void)printf("; it turns %s\n", db_text(res, i, "turns_s") !=
+		(void)printf("; it resets %s\n", db_text(res, i, "turns_s") !=
 		    NULL ? turns : "never");
 		mem_free(clean);
 	}
@@ -351,9 +351,10 @@ awaited_list(const struct cli *cli, const PGresult *res, const char *command)
 	if (PQntuples(res) > 0) {
 		words_ago(db_i64(res, 0, "noted_s", 0), ago, sizeof(ago));
 		(void)printf("%sbarrier%s since %s the database may have "
-		    "forgotten what was paid (%s):\n     tasks up to %s wait "
-		    "until these hosts have applied their receipts,\n     and "
-		    "so do newer tasks with a key\n", y, off,
+		    "lost records of payments (%s):\n"
+		    "     tasks up to %s wait until these hosts have applied "
+		    "their receipts,\n"
+		    "     and so do newer tasks with a key\n", y, off,
 		    ago, db_text(res, 0, "why"), db_text(res, 0,
 		    "max_task_id"));
 	}
@@ -367,8 +368,9 @@ awaited_list(const struct cli *cli, const PGresult *res, const char *command)
 			continue;
 		}
 		words_ago(db_i64(res, i, "seen_s", 0), seen, sizeof(seen));
-		(void)printf("     %s, seen %s: start payonced there; is it "
-		    "gone for good:\n       %s waive %s --note WHY\n",
+		(void)printf("     %s, seen %s: start payonced there; if it is "
+		    "gone for good:\n"
+		    "       %s waive %s --note WHY\n",
 		    db_text(res, i, "owner"), seen, command,
 		    db_text(res, i, "owner"));
 	}
@@ -401,8 +403,9 @@ store_list(const struct cli *cli, const PGresult *res)
 	for (i = 0; i < PQntuples(res); i++) {
 		answer = detail_of(res, i, "answer");
 		(void)printf("%sstore%s %s finished of kind %s, whose files it "
-		    "does not take%s\n     put its address, region or key "
-		    "right, then reload payonced; others wait behind them\n",
+		    "does not take%s\n"
+		    "     correct its address, region or key, then reload "
+		    "payonced; others wait behind them\n",
 		    colour_on(cli, COLOUR_YELLOW), colour_off(cli,
 		    COLOUR_YELLOW), db_text(res, i, "tasks"), db_text(res, i,
 		    "kind"), answer != NULL ? answer : "");
@@ -428,7 +431,7 @@ warnings(const struct cli *cli, const PGresult *kinds, const char *command)
 		if (db_i64(kinds, i, "hosts", 0) == 0 &&
 		    db_i64(kinds, i, "pending", 0) > 0)
 			(void)printf("%swarning%s %s pending of kind %s, "
-			    "which no living host serves: start payonced\n"
+			    "which no running host serves: start payonced\n"
 			    "     with a `kind %s` in its configuration\n", y,
 			    off, db_i64(kinds, i, "pending", 0) > COUNT_MAX ?
 			    COUNT_MORE : db_text(kinds, i, "pending"), kind,
@@ -501,7 +504,7 @@ pauses_list(const struct cli *cli, const PGresult *pauses)
 		    colour_off(cli, COLOUR_YELLOW), db_text(pauses, i, "kind"),
 		    db_text(pauses, i, "owner"), left, reason,
 		    strcmp(reason, "throttled") == 0 ?
-		    "the provider asks for patience" :
+		    "the provider is rate limiting" :
 		    "nothing can be sent", detail != NULL ? detail : "");
 		if (model != NULL)
 			(void)printf("     only the model%s\n", model);

@@ -42,14 +42,14 @@ void
 kind_warn(struct cli *cli, const char *kind)
 {
 	if (!kind_is_served(cli, kind))
-		(void)fprintf(stderr, "payonce: note: no living host serves "
+		(void)fprintf(stderr, "payonce: note: no running host serves "
 		    "the kind %s; the task waits until one does.  `payonce "
 		    "status` lists the kinds\n", kind);
 	if (db_count(cli, "SELECT 1 FROM payonce.kind_hold WHERE kind = $1",
 	    1, &kind) > 0)
 		cli_advise(cli, stderr, "payonce: note: the kind %s is held, "
-		    "and the task waits; `payonce status` shows the way "
-		    "back\n", kind);
+		    "and the task waits; `payonce status` shows how to resume "
+		    "it\n", kind);
 }
 
 /*
@@ -90,8 +90,8 @@ cancel_tell(struct cli *cli, const char *id, const char *since, int *looks)
 		if (wait_next(cli, CANCEL_LOOK_MS) != 0)
 			return EXIT_CODE_FAILED;
 	}
-	cli_advise(cli, stdout, "task %s is to be canceled, and nobody has "
-	    "come to it yet: `payonce show %s` tells what comes of it\n", id,
+	cli_advise(cli, stdout, "the cancel of task %s is requested, but not "
+	    "yet processed: `payonce show %s` shows the outcome\n", id,
 	    id);
 	return EXIT_CODE_OK;
 }
@@ -111,7 +111,7 @@ cancel_say(struct cli *cli, const PGresult *res, int row, int *looks)
 		(void)printf("task %s is canceled\n", id);
 		return EXIT_CODE_OK;
 	}
-	(void)snprintf(next, sizeof(next), "`payonce show %s` tells more", id);
+	(void)snprintf(next, sizeof(next), "`payonce show %s` shows more", id);
 	cli_fail(cli, next, strcmp(answer, "ended") == 0 ?
 	    "task %s has ended already" : "task %s cannot be canceled any "
 	    "more: its result is there, or it is parked", id);
@@ -136,7 +136,7 @@ cmd_cancel(struct cli *cli, int argc, char **argv)
 		return EXIT_CODE_FAILED;
 	if (PQntuples(res) == 0) {
 		(void)snprintf(next, sizeof(next), "`payonce show --job %s` "
-		    "tells more", job);
+		    "shows more", job);
 		cli_fail(cli, next, "nothing of job %s is left to cancel",
 		    job);
 		rc = EXIT_CODE_FAILED;
@@ -168,9 +168,10 @@ cmd_hold(struct cli *cli, int argc, char **argv)
 	if ((rc = opts_parse(cli, argc, argv, opts, 2, 1, 1)) < 0)
 		return opts_status(rc);
 	if (params[2] == NULL || params[2][0] == '\0')
-		return cli_usage(cli, "--note is missing: why is it held?");
+		return cli_usage(cli, "--note is missing; give the reason for "
+		    "the hold");
 	if (params[1][0] == '\0')
-		return cli_usage(cli, "--actor is empty: who holds it?");
+		return cli_usage(cli, "--actor is empty; name who holds it");
 	params[0] = argv[0];
 	if ((rc = db_open(cli)) != 0)
 		return rc;
@@ -179,11 +180,12 @@ cmd_hold(struct cli *cli, int argc, char **argv)
 		return EXIT_CODE_FAILED;
 	PQclear(res);
 	if (!kind_is_served(cli, argv[0]))
-		(void)fprintf(stderr, "payonce: note: no living host serves "
-		    "the kind %s: see that it is spelled right\n", argv[0]);
+		(void)fprintf(stderr, "payonce: note: no running host serves "
+		    "the kind %s: check the spelling\n", argv[0]);
 	if ((command = advice_command(cli)) != NULL && !cli->is_json)
-		(void)printf("%s is held: nothing new is claimed; what is in "
-		    "flight goes on\n  back: %s release %s\n", argv[0],
+		(void)printf("%s is held: nothing new is claimed; tasks in "
+		    "flight continue\n"
+		    "  back: %s release %s\n", argv[0],
 		    command, argv[0]);
 	else if (cli->is_json)
 		(void)printf("{\"held\":true}\n");
@@ -213,8 +215,8 @@ cmd_release(struct cli *cli, int argc, char **argv)
 		(void)printf("%s is claimed again\n", argv[0]);
 	else if (db_count(cli, "SELECT 1 FROM payonce.pause_status WHERE "
 	    "kind = $1", 1, params) > 0)
-		cli_advise(cli, stdout, "%s was not held; it pauses: "
-		    "`payonce status` tells for how long\n", argv[0]);
+		cli_advise(cli, stdout, "%s was not held; it is paused: "
+		    "`payonce status` shows for how long\n", argv[0]);
 	else
 		(void)printf("%s was not held\n", argv[0]);
 	PQclear(res);

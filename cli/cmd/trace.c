@@ -50,13 +50,13 @@ send_spans(const struct cli *cli, const char *endpoint, const char *body)
 
 	buf_init(&answer, ANSWER_MAX);
 	if (exchange_run(&x, &answer) != CURLE_OK)
-		cli_fail(cli, "see that a collector listens there; "
-		    "--endpoint is its whole address, such as "
+		cli_fail(cli, "check that a collector is listening; --endpoint "
+		    "takes its full URL, such as "
 		    "http://127.0.0.1:4318/v1/traces", "%s: %s", endpoint,
 		    x.error);
 	else if (x.status / 100 != 2 || has_refused(&answer))
-		cli_fail(cli, "call it again when that is mended: a span that "
-		    "is sent twice stays one", "%s answered %ld: %.500s",
+		cli_fail(cli, "fix that and run the command again; a repeated "
+		    "span keeps its id", "%s returned status %ld: %.500s",
 		    endpoint, x.status, buf_text(&answer));
 	else
 		rc = EXIT_CODE_OK;
@@ -111,8 +111,8 @@ tell(struct cli *cli, const char **params, const char *endpoint)
 	}
 	PQclear(last);
 	if (rc == 0 && spans == 0 && params[0] != NULL) {
-		cli_fail(cli, NULL, "no request of a task \"%s\" went out "
-		    "and is over", params[0]);
+		cli_fail(cli, NULL, "no task \"%s\" has a finished request",
+		    params[0]);
 		rc = EXIT_CODE_FAILED;
 	}
 	if (rc == 0 && endpoint != NULL)
@@ -135,7 +135,7 @@ cmd_trace(struct cli *cli, int argc, char **argv)
 	if (rc == 1)
 		params[0] = argv[0];
 	else if (params[1] == NULL)
-		return cli_usage(cli, "of which tasks? Name one, or --since");
+		return cli_usage(cli, "name a task, or give --since");
 	for (int i = 0; i < 2; i++)
 		if (!when_for_sql(&params[i + 1], WHEN_LOCAL, &times[i]))
 			return cli_usage(cli, "%s: %s", params[i + 1],

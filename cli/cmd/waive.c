@@ -26,10 +26,10 @@ cmd_waive(struct cli *cli, int argc, char **argv)
 	if ((rc = opts_parse(cli, argc, argv, opts, 4, 1, 1)) < 0)
 		return opts_status(rc);
 	if (params[2] == NULL || params[2][0] == '\0')
-		return cli_usage(cli, "--note is missing: why will this host "
-		    "not come back?");
+		return cli_usage(cli, "--note is missing; say why this host "
+		    "will not return");
 	if (params[1][0] == '\0')
-		return cli_usage(cli, "--actor is empty: who decides?");
+		return cli_usage(cli, "--actor is empty; name who decides");
 	params[0] = argv[0];
 	if (is_forced)
 		params[3] = "t";
@@ -68,13 +68,14 @@ waive_tell(const struct cli *cli, const PGresult *res, const char *host)
 		    host, (long long)left, left == 1 ? "" : "s",
 		    left == 1 ? "is" : "are");
 	else if (db_bool(res, 0, "is_barred"))
-		(void)printf("%s is not waited for; nobody is: the tasks go "
-		    "on one lease after the database was noted\n", host);
+		(void)printf("%s is not waited for; no other host is: the "
+		    "tasks resume one lease after the change was detected\n",
+		    host);
 	else if (freed == 0)
 		(void)printf("%s is given up; nothing waited for it\n", host);
 	if (parked > 0 && command != NULL)
 		(void)printf("%lld task%s that it may have sent %s parked: "
-		    "look whether the provider has %s, then `%s resolve`; `%s "
+		    "check whether the provider has %s, then `%s resolve`; `%s "
 		    "parked` lists them\n", (long long)parked,
 		    parked == 1 ? "" : "s", parked == 1 ? "is" : "are",
 		    parked == 1 ? "it" : "them", command, command);

@@ -213,7 +213,7 @@ draw(struct cli *cli, struct watch *w, const PGresult *res)
 		    w->progress.total : n) - most);
 		w->lines++;
 	} else if (n == 0) {
-		(void)printf("nothing is under way; waiting (Ctrl-C ends)\n");
+		(void)printf("nothing is running; waiting (Ctrl-C ends)\n");
 		w->lines++;
 	}
 	if (w->job != NULL)
@@ -261,7 +261,7 @@ watch_run(struct cli *cli, struct watch *w)
 			return EXIT_CODE_FAILED;
 		if ((w->ids != NULL || w->job != NULL) &&
 		    PQntuples(res) == 0) {
-			cli_fail(cli, "`payonce list` shows what there is",
+			cli_fail(cli, "`payonce list` shows the tasks",
 			    "%s%s", w->job != NULL ? "no task has the job " :
 			    "there is no such task", w->job != NULL ?
 			    w->job : "");

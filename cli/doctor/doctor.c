@@ -118,7 +118,7 @@ cmd_doctor(struct cli *cli, int argc, char **argv)
 		    d.count[HEALTH_FAIL],
 		    d.count[HEALTH_FAIL] == 1 ? "" : "s",
 		    d.count[HEALTH_SKIP] > 0 ? "; skipped lines were not "
-		    "looked at" : "");
+		    "checked" : "");
 	conf_free(&d.conf);
 	mem_free(d.starter);
 	return d.count[HEALTH_FAIL] > 0 ? EXIT_CODE_FAILED :

@@ -38,7 +38,7 @@ doctor_conf(struct doctor *d)
 
 	if (d->cli->conninfo != NULL) {
 		doctor_say(d, HEALTH_SKIP, "configuration",
-		    "give -c FILE instead of -d to look at this host, too",
+		    "give -c FILE instead of -d to check this host, too",
 		    "-d names a database only");
 		return;
 	}
@@ -95,8 +95,9 @@ receipts(struct doctor *d)
 		    "%s/receipts: %s", d->conf->state_dir, strerror(errno));
 	else if (nbad > 0)
 		doctor_say(d, HEALTH_WARN, "receipts", "read them (they are "
-		    "text): a request id in one of them is money; then "
-		    "remove them", "%ld set aside as damaged in %s, %ld open",
+		    "text): a request id in one of them names a paid request; "
+		    "then remove them",
+		    "%ld set aside as damaged in %s, %ld open",
 		    nbad, bad, nopen);
 	else if (nlone > 0)
 		doctor_say(d, HEALTH_WARN, "receipts", "read them: the "
@@ -121,9 +122,10 @@ state_dir(struct doctor *d)
 
 	if (stat(dir, &st) != 0 && errno == ENOENT) {
 		doctor_say(d, HEALTH_WARN, "state_dir", "start payonced: it "
-		    "makes the folder; restart one that runs", "%s is not "
-		    "there: payonced has not run on this host, or the folder "
-		    "was removed", dir);
+		    "creates the directory; restart it if it is running",
+		    "%s does not "
+		    "exist: payonced has not run on this host, or the "
+		    "directory was removed", dir);
 		return;
 	}
 	if (stat(dir, &st) != 0 || statvfs(dir, &vfs) != 0) {
@@ -134,16 +136,17 @@ state_dir(struct doctor *d)
 	}
 	left = (uint64_t)vfs.f_bavail * vfs.f_frsize;
 	if (!S_ISDIR(st.st_mode))
-		doctor_say(d, HEALTH_FAIL, "state_dir", "name a folder",
-		    "%s is no folder", dir);
+		doctor_say(d, HEALTH_FAIL, "state_dir", "name a directory",
+		    "%s is not a directory", dir);
 	else if ((vfs.f_flag & ST_RDONLY) != 0)
 		doctor_say(d, HEALTH_FAIL, "state_dir", "mount it for writing",
-		    "%s can only be read: nothing is sent without a receipt",
+		    "%s is read-only: nothing is sent without a receipt",
 		    dir);
 	else if (left < LOW_DISK || vfs.f_favail == 0)
-		doctor_say(d, HEALTH_WARN, "state_dir", "make room: without a "
-		    "receipt nothing is sent, and results are lost that "
-		    "cannot be stored", "%s: %llu MB and %llu files left", dir,
+		doctor_say(d, HEALTH_WARN, "state_dir", "free some disk space: "
+		    "without a receipt nothing is sent, and results are lost "
+		    "that cannot be stored",
+		    "%s: %llu MB and %llu files left", dir,
 		    (unsigned long long)(left >> 20),
 		    (unsigned long long)vfs.f_favail);
 	else
@@ -207,9 +210,9 @@ folder(struct doctor *d, const char *user, const char *path)
 	/* payonced makes what is missing */
 	if (err == 0 || err == ENOENT)
 		return true;
-	next = mem_printf("chown %s %s, and let it pass through each folder "
-	    "above (chmod o+x): without a receipt nothing is sent, and what "
-	    "is paid for must be stored", user, path);
+	next = mem_printf("chown %s %s, and let it pass through each parent "
+	    "directory (chmod o+x): without a receipt nothing is sent, and "
+	    "what is paid for must be stored", user, path);
 	doctor_say(d, HEALTH_FAIL, "folders", next, "%s cannot write into %s: "
 	    "%s", user, path, strerror(err > 0 ? err : EPERM));
 	mem_free(next);
@@ -232,7 +235,7 @@ folders(struct doctor *d)
 		return;
 	if (!may_tell(who)) {
 		doctor_say(d, HEALTH_SKIP, "folders", AS_THE_SERVICE,
-		    "only %s can tell whether it may write there", who);
+		    "only %s can check whether it may write there", who);
 		return;
 	}
 	is_good = folder(d, who, conf->state_dir);
@@ -272,7 +275,7 @@ secret(struct doctor *d, char *path)
 		    path);
 	else if (!S_ISREG(st.st_mode))
 		doctor_say(d, HEALTH_FAIL, "secret", "make it a file with one "
-		    "line", "%s is no regular file", path);
+		    "line", "%s is not a regular file", path);
 	else if ((st.st_mode & 0007) != 0)
 		doctor_say(d, HEALTH_FAIL, "secret", "chmod 600; if others "
 		    "could have read it, get a new key",
@@ -284,7 +287,7 @@ secret(struct doctor *d, char *path)
 	else if (d->starter != NULL && may_tell(d->starter) &&
 	    priv_can_read(d->starter, path) != 0)
 		doctor_say(d, HEALTH_FAIL, "secret", "chown the file to that "
-		    "user, and let it pass through each folder above",
+		    "user, and let it pass through each parent directory",
 		    "%s cannot read %s", d->starter, path);
 	else
 		doctor_say(d, HEALTH_OK, "secret", NULL, "%s", path);
@@ -338,13 +341,13 @@ provider(struct doctor *d, const struct conf_provider *p)
 	if (strncmp(base, "http://", 7) == 0 &&
 	    i == sizeof(here) / sizeof(here[0]))
 		doctor_say(d, HEALTH_WARN, "provider", "let its base begin "
-		    "with https://", "%s: %s sends the key in clear", name,
+		    "with https://", "%s: %s sends the key unencrypted", name,
 		    base);
 	else
 		doctor_say(d, HEALTH_OK, "provider", NULL, "%s: %s; its file "
-		    "was tried %s", name, base, tried != NULL &&
+		    "was tested %s", name, base, tried != NULL &&
 		    tried->nvalues > 0 ? tried->values[0] :
-		    "by nobody who says so");
+		    "at no recorded time");
 	if (provider_ca_file(p->provider) != NULL)
 		ca_file(d, provider_ca_file(p->provider));
 	secret(d, conf_secret_path(d->conf, name));
@@ -359,16 +362,17 @@ sandbox(struct doctor *d)
 
 	if (!d->conf->is_sandboxed)
 		doctor_say(d, HEALTH_WARN, "sandbox", "set sandbox = yes and "
-		    "restart payonced; what it was off for may be mended",
+		    "restart payonced; the reason for turning it off may have "
+		    "been fixed",
 		    "is off: workers may make every system call and open "
 		    "every file of their user");
 	else if (abi < 2)
 		doctor_say(d, HEALTH_OK, "sandbox", NULL, "system calls are "
-		    "fenced; files are not: this kernel has no Landlock of "
+		    "restricted; files are not: this kernel has no Landlock of "
 		    "Linux 5.19");
 	else
 		doctor_say(d, HEALTH_OK, "sandbox", NULL, "system calls and "
-		    "files are fenced%s", abi < 4 ? "" : ", ports too");
+		    "files are restricted%s", abi < 4 ? "" : ", ports too");
 }
 
 /* Results can be read by the group of payonced's user, and by nobody else. */
@@ -383,12 +387,12 @@ user(struct doctor *d)
 	if (name == NULL && d->starter != NULL &&
 	    strcmp(d->starter, "root") == 0)
 		doctor_say(d, HEALTH_WARN, "user", "set user = \"payonce\" and "
-		    "run `payonce setup`, which makes it",
+		    "run `payonce setup`, which creates it",
 		    "is not set, and root starts payonced: workers and local "
 		    "programs run as root");
 	else if (name != NULL && pw == NULL)
 		doctor_say(d, HEALTH_FAIL, "user", "run `payonce setup`: it "
-		    "makes that user", "there is no user %s", name);
+		    "creates that user", "there is no user %s", name);
 	else if (group != NULL && strcmp(group->gr_name, "nogroup") == 0)
 		doctor_say(d, HEALTH_WARN, "user", "give it a group of its own "
 		    "(addgroup --system, usermod -g), and your application's "
@@ -411,7 +415,7 @@ accounts(struct doctor *d, const char *service, const char *listen)
 	if (path != NULL && listen != NULL && who != NULL && may_tell(who) &&
 	    (err = priv_can_read(who, path)) != 0 && err != ENOENT)
 		doctor_say(d, HEALTH_FAIL, service, "chown the file to that "
-		    "user, and let it pass through each folder above",
+		    "user, and let it pass through each parent directory",
 		    "%s cannot read %s", who, path);
 	else if (path != NULL)
 		doctor_accounts(d, service, listen, path);

@@ -100,8 +100,8 @@ doctor_settings(struct doctor *d)
 			doctor_say(d, HEALTH_FAIL, "settings", "change that: "
 			    "payonced refuses to run here", "%s", problem);
 		else
-			doctor_say(d, HEALTH_OK, "settings", NULL, "a "
-			    "committed mark stays%s (system %s, timeline %s)",
+			doctor_say(d, HEALTH_OK, "settings", NULL, "commits "
+			    "are durable%s (system %s, timeline %s)",
 			    is_trusted ? ", if durable_storage is right" : "",
 			    db_text(res, 0, "system_id"),
 			    db_text(res, 0, "timeline"));
@@ -120,9 +120,9 @@ doctor_settings(struct doctor *d)
 		return;
 	problem = db_text(res, 0, "off");
 	doctor_say(d, problem != NULL ? HEALTH_WARN : HEALTH_OK, "settings",
-	    problem != NULL ? "set it on: what this role commits may be "
-	    "forgotten (what payonced's role commits is checked by payonced)" :
-	    NULL, "%s%s%s", problem != NULL ? problem : "a commit stays",
+	    problem != NULL ? "set it on: this role's commits may be lost "
+	    "(payonced checks its own role)" :
+	    NULL, "%s%s%s", problem != NULL ? problem : "commits are durable",
 	    problem != NULL ? " for role " : "", problem != NULL ?
 	    PQuser(d->cli->db) : "");
 	PQclear(res);
@@ -190,8 +190,7 @@ doctor_roles(struct doctor *d)
 	const char	*missing = res != NULL ? db_text(res, 0, "missing") :
 			    NULL;
 	static const char next[] = "run `payonce migrate` as the owner of the "
-			    "schema: it makes them, and gives them their "
-			    "rights";
+			    "schema: it creates them and grants their rights";
 
 	if (missing != NULL)
 		doctor_say(d, HEALTH_FAIL, "roles", next, "not all are there, "

@@ -22,16 +22,17 @@ try(struct doctor *d, const char *key)
 	char				 why[STORE_WHY];
 
 	if (store_request(&s, "PUT", "payonce-doctor", -1, why) / 100 != 2)
-		doctor_say(d, HEALTH_FAIL, "store", "mend its address, "
-		    "region or key; results wait until it takes them",
-		    "%s takes no files: %s", s.url, why);
+		doctor_say(d, HEALTH_FAIL, "store", "correct its address, "
+		    "region or key; results wait until it accepts them",
+		    "%s rejects uploads: %s", s.url, why);
 	else if (c->is_read &&
 	    store_request(&s, "GET", "payonce-doctor", -1, why) != 200)
 		doctor_say(d, HEALTH_WARN, "store", "give the key "
-		    "s3:GetObject, or set store { read = no }", "%s takes "
-		    "files, but other hosts cannot read them: %s", s.url, why);
+		    "s3:GetObject, or set store { read = no }", "%s accepts "
+		    "uploads, but other hosts cannot read them: %s",
+		    s.url, why);
 	else
-		doctor_say(d, HEALTH_OK, "store", NULL, "%s takes files",
+		doctor_say(d, HEALTH_OK, "store", NULL, "%s accepts uploads",
 		    s.url);
 }
 

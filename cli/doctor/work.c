@@ -25,8 +25,8 @@ static const struct work_rule rules[] = {
 	{ "hosts", HEALTH_FAIL,
 	    "SELECT 'no payonced is alive; ' || CASE WHEN n = 1 THEN '1 task "
 	    "waits' ELSE " COUNT("n") " || ' tasks wait' END AS text, 'start "
-	    "payonced, and read its log if it does not stay' AS next FROM "
-	    "(SELECT sum(" TO_SERVE ") AS n FROM payonce.kind_status) t "
+	    "payonced, and read its log if it exits' AS next FROM (SELECT "
+	    "sum(" TO_SERVE ") AS n FROM payonce.kind_status) t "
 	    "WHERE n > 0 AND NOT EXISTS (SELECT FROM payonce.host WHERE "
 	    HOST_IS_ALIVE ")", NULL },
 	{ "hosts", HEALTH_WARN,
@@ -75,18 +75,18 @@ static const struct work_rule rules[] = {
 	    NULL },
 	{ "kinds", HEALTH_WARN,
 	    "SELECT " COUNT("t.n") " || ' pending of kind ' || t.kind || ', "
-	    "which no living host serves' AS text, 'start payonced with a "
+	    "which no running host serves' AS text, 'start payonced with a "
 	    "`kind ' || t.kind || '` in its configuration' AS next FROM "
 	    "(SELECT kind, pending + scheduled AS n FROM payonce.kind_status) "
 	    "t WHERE t.n > 0 AND NOT EXISTS (SELECT FROM payonce.host h WHERE "
 	    HOST_IS_ALIVE " AND h.kinds ? t.kind) ORDER BY t.kind",
-	    "each kind with pending tasks has a living host" },
+	    "each kind with pending tasks has a running host" },
 	{ "holds", HEALTH_WARN, sql_doctor_holds,
 	    "no kind is held" },
 	{ "pauses", HEALTH_WARN,
 	    "SELECT kind || ' pauses on ' || owner || ' for ' || left_s || "
 	    "' s more (' || reason || ')' || coalesce(': ' || detail, '') AS "
-	    "text, 'it goes on by itself; a reload of payonced tries at once' "
+	    "text, 'it resumes by itself; a reload of payonced tries at once' "
 	    "AS next FROM payonce.pause_status ORDER BY kind, owner", NULL },
 	{ "parked", HEALTH_WARN,
 	    "SELECT CASE WHEN count(*) = 1 THEN '1 task waits' ELSE count(*) "
@@ -114,10 +114,11 @@ static const struct work_rule rules[] = {
 	    "ORDER BY id LIMIT 20", NULL },
 	{ "table", HEALTH_WARN,
 	    "SELECT n_dead_tup || ' dead rows beside ' || n_live_tup || ' "
-	    "living, last vacuum ' || coalesce(to_char(greatest(last_vacuum, "
-	    "last_autovacuum), 'YYYY-MM-DD HH24:MI TZ'), 'never') AS text, "
-	    "'see that autovacuum is on and that no old transaction (below) "
-	    "holds it back; VACUUM payonce.' || relname AS next FROM "
+	    "live ones, last vacuum ' || "
+	    "coalesce(to_char(greatest(last_vacuum, last_autovacuum), "
+	    "'YYYY-MM-DD HH24:MI TZ'), 'never') AS text, 'check that "
+	    "autovacuum is on and that no old transaction (below) holds it "
+	    "back; VACUUM payonce.' || relname AS next FROM "
 	    "pg_stat_user_tables WHERE schemaname = 'payonce' AND n_dead_tup > "
 	    "100000 AND n_dead_tup > n_live_tup",
 	    "vacuum keeps up" },
@@ -162,9 +163,9 @@ budgets(struct doctor *d)
 		if (PQntuples(res) > 0)
 			doctor_say(d, HEALTH_WARN, "budgets", "write the same "
 			    "into the payonce.conf of each host, and reload "
-			    "payonced", "budget %s is not as this payonce.conf "
-			    "has it: %s was the last to reload, and since then "
-			    "all have %s", b->name, db_text(res, 0, "by_host"),
+			    "payonced", "budget %s differs from this "
+			    "payonce.conf: %s reloaded last, so all hosts use "
+			    "%s", b->name, db_text(res, 0, "by_host"),
 			    db_text(res, 0, "rule"));
 		PQclear(res);
 	}

@@ -48,7 +48,7 @@ static const char *
 another(const struct site *s)
 {
 	return s->is_real ? "name another directory with --state DIR" :
-	    "name a new folder, such as /tmp/payonce";
+	    "name a new directory, such as /tmp/payonce";
 }
 
 char *
@@ -185,7 +185,7 @@ check_unused(const struct site *s)
 	(void)closedir(dir);
 	if (n == 0 || has_file(s, SITE_LOCK))
 		return 0;
-	cli_fail(s->cli, another(s), "%s has files in it and is no %s; nothing "
+	cli_fail(s->cli, another(s), "%s is not empty and is not a %s; nothing "
 	    "was touched", s->dir, s->is_real ? "state directory" : "sandbox");
 	return EXIT_CODE_FAILED;
 }

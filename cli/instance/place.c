@@ -118,8 +118,9 @@ place_providers(void)
 static int
 missing(const struct cli *cli, const char *what)
 {
-	cli_fail(cli, "`make install`, or call payonce from its build folder, "
-	    "or name the folder in PAYONCE_LIBEXEC", "%s was not found, or "
+	cli_fail(cli, "`make install`, or call payonce from its build "
+	    "directory, or name the directory in PAYONCE_LIBEXEC",
+	    "%s was not found, or "
 	    "this user may not run it", what);
 	return EXIT_CODE_FAILED;
 }
@@ -137,7 +138,7 @@ place_find(const struct cli *cli, struct place *ret)
 	ret->console = find("payonce-console", X_OK);
 	ret->render = find("examples/render", X_OK);
 	if (ret->command == NULL || ret->lib == NULL)
-		return missing(cli, "this program's own folder");
+		return missing(cli, "this program's own directory");
 	if ((ret->payonced = find("payonced", X_OK)) == NULL)
 		return missing(cli, "payonced");
 	if ((ret->worker = find("payonce-worker", X_OK)) == NULL)

@@ -131,12 +131,13 @@ fail_no_server(const struct site *s, int wanted)
 {
 	if (wanted == 0) {
 		cli_fail(s->cli, "apt-get install postgresql, or name its "
-		    "folder in PAYONCE_PG_BIN", "initdb of PostgreSQL was not "
+		    "directory in PAYONCE_PG_BIN",
+		    "initdb of PostgreSQL was not "
 		    "found, or this user may not run it");
 		return EXIT_CODE_FAILED;
 	}
 	cli_fail(s->cli, NULL, "%s needs PostgreSQL %d, which is not "
-	    "installed.  Do not delete that directory: it has the answers "
+	    "installed.  Do not delete that directory: it has the responses "
 	    "that you paid for.\n"
 	    "  next: install the package postgresql-%d, or a private copy, and "
 	    "run this command again:\n"
@@ -247,13 +248,13 @@ make_cluster(const struct site *s, const char *bin)
 	if (access(directory_path(s, "pg", data), F_OK) == 0)
 		return 0;
 	if (!s->is_quiet)
-		(void)printf("making a database in %s\n", data);
+		(void)printf("creating a database in %s\n", data);
 	if (fd_remove_tree(directory_path(s, "pg.new", new)) != 0 ||
 	    child_run(s, "initdb", mem_printf("%s/initdb\n--pgdata=%s\n"
 	    "--username=payonce\n--auth=trust\n--encoding=UTF8\n"
 	    "--locale=C.UTF-8", bin, new)) != 0 || rename(new, data) == -1 ||
 	    fd_sync_dir(s->dir) != 0)
-		return child_fail(s, "initdb", "could not make the database");
+		return child_fail(s, "initdb", "could not create the database");
 	return 0;
 }
 

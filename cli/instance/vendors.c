@@ -64,7 +64,8 @@ complete(struct vendor *v)
 	if (v->base[0] != '\0' && ((strncmp(v->base, "http://", 7) != 0 &&
 	    strncmp(v->base, "https://", 8) != 0) ||
 	    strpbrk(v->base, "'\\{} \r\n") != NULL))
-		return "the base URL beside it is no plain HTTP or HTTPS URL";
+		return "the base URL beside it is not a plain HTTP or HTTPS "
+		    "URL";
 	if ((both = mem_printf("%s %s", v->name, v->key)) == NULL ||
 	    sha256_text(both, strlen(both), v->digest) != 0)
 		fault = "out of memory";

@@ -117,7 +117,7 @@ instance_offer(struct cli *cli, const char *state, int argc, char **argv)
 	char	*quoted;
 
 	if (!may_visit(cli->verb) && state != NULL) {
-		(void)cli_usage(cli, "--state cannot stand before this verb");
+		(void)cli_usage(cli, "--state cannot precede this verb");
 		return -1;
 	}
 	if (!may_visit(cli->verb) || has_word(argc, argv, "--real-money") ||
@@ -166,7 +166,7 @@ instance_warn_idle(struct cli *cli)
 	    "'RUNNING', 'SUBMITTED') LIMIT 1", 0, NULL) <= 0)
 		return;
 	(void)fflush(stdout);
-	(void)fputs("payonce: no run or batch is going, so open tasks wait "
+	(void)fputs("payonce: no run or batch is active, so open tasks wait "
 	    "until you start it again\n", stderr);
 }
 

@@ -77,14 +77,14 @@ refuse_address(const struct attempt *a)
 	json_copy(report_member(a, "moved/0/account"), account, TEXT_MAX);
 	json_copy(report_member(a, "moved/0/from"), from, TEXT_MAX);
 	json_copy(report_member(a, "moved/0/to"), to, TEXT_MAX);
-	cli_fail(a->cli, NULL, "run %s has answers from %s at %s, but that "
+	cli_fail(a->cli, NULL, "run %s has responses from %s at %s, but that "
 	    "account is now at %s", a->name, account, from, to);
 	if (a->cli->is_json)
 		return EXIT_CODE_FAILED;
 	(void)fputs("  If that is another server, buy the calls there:\n",
 	    stderr);
 	again_print("--new-address", "buy");
-	(void)fputs("  If it is the same one, replay its answers:\n", stderr);
+	(void)fputs("  If it is the same one, replay its responses:\n", stderr);
 	again_print("--new-address", "replay");
 	return EXIT_CODE_FAILED;
 }

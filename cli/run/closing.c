@@ -25,7 +25,7 @@ static const struct {
 	{ "no_such_model", "for a model that is not served" },
 	{ "no_such_client", "with an unknown key" },
 	{ "kind_held", "while their kind was held" },
-	{ "purged", "whose answer was purged" },
+	{ "purged", "whose response was purged" },
 	{ "run_killed", "after it was killed" },
 	{ NULL, "with the error " }
 };
@@ -192,7 +192,7 @@ print_difference(const struct attempt *a)
 	char			 text[TEXT_MAX];
 
 	(void)fprintf(stderr, "payonce: calls were bought while %lld earlier "
-	    "answer%s unused. Task %lld differs from task %lld", unused,
+	    "response%s unused. Task %lld differs from task %lld", unused,
 	    unused == 1 ? " stayed" : "s stayed", count_of(jtext_child(d,
 	    "task")), count_of(jtext_child(d, "old_task")));
 	if (jtext_type(jtext_child(d, "path")) != JTEXT_STRING) {
@@ -219,8 +219,8 @@ print_last(const struct attempt *a)
 	    "received is task %s.\n", task);
 	if (total(a, "refused") + total(a, "parked") > 0)
 		return;
-	(void)fputs("  If that answer made it fail, buy it anew and keep the "
-	    "others:\n", stderr);
+	(void)fputs("  If that response made it fail, buy it again and keep "
+	    "the others:\n", stderr);
 	again_print("--redo", task);
 }
 

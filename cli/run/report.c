@@ -54,7 +54,7 @@ fetch(struct attempt *a, const char *query, bool is_put)
 	if (jtext_clean(buf_text(&body), buf_left(&body), &a->report) != 0)
 		buf_reset(&a->report);
 	(void)strlcpy(a->error, code != CURLE_OK ? curl_easy_strerror(code) :
-	    "this is no gateway that knows runs", sizeof(a->error));
+	    "this is not a gateway that supports runs", sizeof(a->error));
 	buf_reset(&body);
 	if (code == CURLE_OK && a->status != 404 &&
 	    jtext_type(report_member(a, "message")) == JTEXT_STRING &&

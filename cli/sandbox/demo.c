@@ -184,7 +184,7 @@ run(struct demo *d)
 			break;
 		if (mono_left_ms(limit) == 0) {
 			(void)putchar('\n');
-			cli_fail(d->cli, "read the logs in the folder below",
+			cli_fail(d->cli, "read the logs in the directory below",
 			    "%lld task%s not ended after %d s",
 			    (long long)s.open, s.open == 1 ? " has" : "s have",
 			    LIMIT_MS / 1000);
@@ -492,8 +492,9 @@ report_verdict(const struct demo *d, const PGresult *res)
 	words_money(db_text(res, 0, "booked"), "USD", booked, sizeof(booked));
 	words_money(db_text(res, 0, "open"), "USD", open, sizeof(open));
 	(void)printf("\nMoney: the provider charged %s; payonce's books show "
-	    "%s for results that\nare here, and %s of the rest hangs on what "
-	    "is parked.  Paid for and lost: %s.\n", billed, booked, open,
+	    "%s for results that\n"
+	    "are here, and %s of the rest depends on the parked tasks.  Paid "
+	    "for and lost: %s.\n", billed, booked, open,
 	    db_text(res, 0, "lost"));
 	(void)printf("\n%s%d task%s, %u kill%s, %s paid twice%s\n",
 	    colour_on(d->cli, is_good ? COLOUR_GREEN : COLOUR_RED), n,

@@ -99,8 +99,8 @@ start_all(struct site *s, const char *dir, int port)
 	int	 rc = site_open(s, dir);
 
 	if (s->is_taken)
-		cli_fail(s->cli, "stop it (Ctrl-C there), or take another "
-		    "folder", "another sandbox runs in %s", s->dir);
+		cli_fail(s->cli, "stop it (Ctrl-C there), or use another "
+		    "directory", "another sandbox runs in %s", s->dir);
 	if (rc != 0 || (rc = postgres_start(s)) != 0 ||
 	    (rc = start_mock(s, port)) != 0 ||
 	    (rc = files_write_conf(s, read_port(s))) != 0 ||
@@ -130,10 +130,10 @@ say_ready(const struct site *s)
 	    is_on_path ? "" : "  alias payonce=", is_on_path ? "" : command,
 	    is_on_path ? "" : "\n", dir != NULL ? dir : s->dir, s->conninfo);
 	mem_free(dir);
-	(void)printf("An answer that gets lost, for you to decide about in the "
-	    "browser or by `payonce parked`:\n\n"
-	    "  payonce enqueue image '{\"prompt\": \"lost\", "
-	    "\"mock\": {\"submit\": \"drop_after_read\", "
+	(void)printf("A lost response, for you to resolve in the browser or "
+	    "with `payonce parked`:\n\n"
+	    "  payonce enqueue image '{\"prompt\": \"lost\", \"mock\": "
+	    "{\"submit\": \"drop_after_read\", "
 	    "\"once\": true}}'\n\n");
 	(void)printf("A program that uses OpenAI's client for chat and "
 	    "images, without a change:\n\n"

@@ -99,10 +99,11 @@ check_vars(const struct setup *s)
 
 	if (unset == NULL)
 		return 0;
-	next = mem_printf("write yours into %s, as the head of %s shows it, "
-	    "then call it again", s->path, desc_find(conf_find_provider(s->conf,
+	next = mem_printf("write yours into %s, as shown at the top of %s, "
+	    "then run the command again",
+	    s->path, desc_find(conf_find_provider(s->conf,
 	    s->provider)->desc, "vars")->file);
-	cli_fail(s->cli, next, "%s needs what only you know: %s", s->provider,
+	cli_fail(s->cli, next, "%s needs values from you: %s", s->provider,
 	    unset);
 	mem_free(next);
 	return EXIT_CODE_USAGE;
@@ -133,8 +134,8 @@ choose_kind(struct setup *s)
 		s->model = s->example.model;
 	/* capitals, "VOICE-ID", stand for what only the customer knows */
 	if (strpbrk(s->model, "abcdefghijklmnopqrstuvwxyz") == NULL)
-		return cli_usage(s->cli, "%s needs --model: see the head of "
-		    "its file in providers.d", s->provider);
+		return cli_usage(s->cli, "%s needs --model: see the top of its "
+		    "file in providers.d", s->provider);
 	/* another provider's kind may have that name */
 	if (conf_find_kind(s->conf, s->kind) != NULL)
 		(void)strlcpy(s->kind, s->provider, sizeof(s->kind));

@@ -89,7 +89,8 @@ replace_conf(struct setup *s, const char *text)
 		(void)fail_errno(s, s->path);
 	else if (conf_load(new, &conf, &error) != 0)
 		cli_fail(s->cli, "write it by hand, see payonce.conf(5)",
-		    "%s stays as it is, it would become wrong:\n%s", s->path,
+		    "%s is unchanged, because the edit would make it invalid:\n"
+		    "%s", s->path,
 		    error != NULL ? error : "out of memory");
 	else if (link(s->path, old) != 0 || rename(new, s->path) != 0)
 		(void)fail_errno(s, s->path);

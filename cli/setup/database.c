@@ -118,17 +118,17 @@ administer(struct setup *s, const char *database)
 	if (s->is_elsewhere) {
 		next = s->why[0] != '\0' ? db_remedy(string_of(s), NULL,
 		    s->why) : mem_strdup("name the login that owns it");
-		cli_fail(s->cli, next, "%s cannot make the schema in the "
+		cli_fail(s->cli, next, "%s cannot create the schema in the "
 		    "database %s: %s", s->login, s->name, s->why[0] != '\0' ?
-		    s->why : "it does not own that");
+		    s->why : "it is not the owner");
 		mem_free(next);
 		return EXIT_CODE_FAILED;
 	}
 	why = term_clean(s->cli->db == NULL ? "this machine has no user " ADMIN
 	    : PQerrorMessage(s->cli->db));
-	next = mem_printf("%s.  setup makes databases at a PostgreSQL of this "
-	    "host (apt-get install postgresql); elsewhere --database names a "
-	    "login that owns one", remedy_connect(why));
+	next = mem_printf("%s.  setup creates databases only on a local "
+	    "PostgreSQL server (apt-get install postgresql); elsewhere "
+	    "--database names a login that owns one", remedy_connect(why));
 	cli_fail(s->cli, next, "no connection to the database %s as " ADMIN
 	    ": %s", database, why != NULL ? why : "out of memory");
 	mem_free(next);
@@ -232,12 +232,12 @@ make_database(struct setup *s)
 		    "console");
 	else
 		doctor_say(&s->says, HEALTH_WARN, "login", "see secrets_dir in "
-		    "payonce.conf(5)", "no logins with passwords can be made "
+		    "payonce.conf(5)", "cannot create logins with passwords "
 		    "here: gateway and console will use that of payonced");
 	if (s->is_dry || service_can(s))
 		return 0;
 	next = db_remedy(string_of(s), s->user, s->why);
-	cli_fail(s->cli, next, "all is there, but user %s cannot use the "
+	cli_fail(s->cli, next, "everything exists, but user %s cannot use the "
 	    "database %s: %s", s->user, s->name, s->why);
 	mem_free(next);
 	return EXIT_CODE_FAILED;

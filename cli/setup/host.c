@@ -69,7 +69,7 @@ make_user(struct setup *s)
 
 	if (group != NULL && strcmp(group->gr_name, "nogroup") == 0) {
 		cli_fail(s->cli, "addgroup --system NAME, usermod -g NAME "
-		    "USER, then call it again", "user %s has the group "
+		    "USER, then run the command again", "user %s has the group "
 		    "nogroup: whoever else has it could read the results",
 		    s->user);
 		return EXIT_CODE_FAILED;
@@ -94,8 +94,8 @@ make_folder(struct setup *s, const char *path, mode_t mode)
 	is_right = is_there && st.st_uid == uid && (st.st_mode & 0777 &
 	    ~mode) == 0;
 	if (is_there && st.st_uid != uid && !s->is_dry && rmdir(path) != 0) {
-		cli_fail(s->cli, "if it is payonce's, give it away (chown -R), "
-		    "else name another one in payonce.conf", "%s does not "
+		cli_fail(s->cli, "if it is payonce's, change its owner (chown "
+		    "-R), else name another one in payonce.conf", "%s does not "
 		    "belong to %s, and is not empty", path, s->user);
 		return EXIT_CODE_FAILED;
 	}
@@ -166,7 +166,7 @@ serve(struct setup *s)
 	for (; left > 0 && !is_in(s, "ready"); left--)
 		if (left == 1) {
 			cli_fail(s->cli, "read its log (journalctl -u payonce, "
-			    "or the system log), and ask `payonce doctor`",
+			    "or the system log), and run `payonce doctor`",
 			    "payonced was started and is not ready");
 			return EXIT_CODE_FAILED;
 		} else

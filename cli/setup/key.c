@@ -56,7 +56,8 @@ read_key(struct setup *s)
 	cli_fail(s->cli, "give the key alone, in one line: on a terminal, "
 	    "on stdin, or by --key-file FILE", "%s: %s", from != NULL ? from :
 	    "stdin", rc == PO_EIO ? strerror(errno) : rc != 0 ?
-	    po_strerror(rc) : len == 0 ? "there is no key" : "that is no key");
+	    po_strerror(rc) : len == 0 ? "there is no key" : "that is not a "
+	    "key");
 	return EXIT_CODE_FAILED;
 }
 
@@ -123,16 +124,17 @@ check_key(struct setup *s)
 	if (s->has_new_key && priv_call(s->user, settle_key, s) != 0)
 		return fail_errno(s, s->key_path);
 	if (s->is_refused) {
-		cli_fail(s->cli, "call it again with the right one; --key-file "
-		    "FILE replaces one that is there", "the key does not work"
-		    "%s", s->has_new_key ? ", and was taken out again" : "");
+		cli_fail(s->cli, "run the command again with the right one; "
+		    "--key-file FILE replaces one that is there",
+		    "the key does not work"
+		    "%s", s->has_new_key ? ", and was removed" : "");
 		return EXIT_CODE_FAILED;
 	}
 	s->is_changed = s->is_changed || s->has_new_key;
 	if (status == 0)
-		step(s, !s->is_dry, "check", "%s takes the key", s->provider);
+		step(s, !s->is_dry, "check", "%s accepts the key", s->provider);
 	else
-		doctor_say(&s->says, HEALTH_SKIP, "check", NULL, "nobody knows "
-		    "yet whether %s takes the key", s->provider);
+		doctor_say(&s->says, HEALTH_SKIP, "check", NULL, "it is not "
+		    "known yet whether %s accepts the key", s->provider);
 	return 0;
 }

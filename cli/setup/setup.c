@@ -116,14 +116,15 @@ cmd_setup(struct cli *cli, int argc, char **argv)
 	if (cli->conninfo != NULL)
 		return cli_usage(cli, "give --database instead of -d");
 	if (geteuid() != 0) {
-		cli_fail(cli, "sudo payonce setup", "only root can make a user "
-		    "and start a service");
+		cli_fail(cli, "sudo payonce setup", "only root can create a "
+		    "user and start a service");
 		return EXIT_CODE_FAILED;
 	}
 	(void)snprintf(s.version, sizeof(s.version), "%d",
 	    migrations[nmigrations - 1].version);
-	s.conf = db_conf(cli, "correct the file, then call it again", "`make "
-	    "install` makes it; or give -c FILE");
+	s.conf = db_conf(cli, "correct the file, then run the command again",
+	    "`make "
+	    "install` creates it; or give -c FILE");
 	if (s.conf != NULL) {
 		s.path = realpath(s.conf->path, NULL);
 		s.user = mem_strdup(s.conf->user != NULL ? s.conf->user :

@@ -12,8 +12,8 @@
 #define USER		"payonce"	/* where the configuration names none */
 #define ADMIN		"postgres"	/* its user, login and database */
 #define INSTALLED	PAYONCE_SYSCONFDIR "/payonce.conf"
-#define AGAIN		"put that right and call it again; what is done " \
-			"stays done"
+#define AGAIN		"fix that and run the command again; finished steps " \
+			"are kept"
 
 enum {
 	FILE_CAP = 1 << 20,

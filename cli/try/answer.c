@@ -20,8 +20,8 @@
 
 static const char *const submit_words[SUBMIT_CLASS_MAX][2] = {
 	[SUBMIT_ACCEPTED] = { "accepted",
-	    "it has an id, and is asked about until it ends" },
-	[SUBMIT_RESULT] = { "result", "the answer is the result" },
+	    "it has an id, and is polled until it ends" },
+	[SUBMIT_RESULT] = { "result", "the response is the result" },
 	[SUBMIT_REJECTED] = { "rejected",
 	    "nothing was bought; the task fails, and is not sent again" },
 	[SUBMIT_THROTTLED] = { "throttled",
@@ -31,23 +31,24 @@ static const char *const submit_words[SUBMIT_CLASS_MAX][2] = {
 	[SUBMIT_DUPLICATE] = { "duplicate",
 	    "our own id was accepted before; it is looked up" },
 	[SUBMIT_FAILED] = { "failed",
-	    "over, and maybe billed; the task fails, and is not sent again" },
+	    "it has ended, and may have been billed; the task fails, and is "
+	    "not sent again" },
 	[SUBMIT_UNKNOWN] = { "unclear",
 	    "it may have been billed; the task parks, and a person decides" }
 };
 
 static const char *const poll_words[POLL_CLASS_MAX][2] = {
-	[POLL_PENDING] = { "pending", "it is asked again later" },
+	[POLL_PENDING] = { "pending", "it is polled again later" },
 	[POLL_DONE] = { "done", "the task succeeds" },
 	[POLL_FAILED] = { "failed", "the task fails" },
 	[POLL_CANCELED] = { "canceled", "the task fails" },
 	[POLL_GONE] = { "gone",
-	    "the provider has forgotten it; the task parks" },
-	[POLL_PARK] = { "nothing", "it is over, and payonce finds no file and "
-	    "no text in it; the task parks" },
-	[POLL_MISSED] = { "missed", "no answer to the question" },
+	    "the provider no longer knows it; the task parks" },
+	[POLL_PARK] = { "nothing", "it has ended, and payonce finds no file "
+	    "and no text in it; the task parks" },
+	[POLL_MISSED] = { "missed", "the response has no usable status" },
 	[POLL_ACCOUNT] = { "account",
-	    "the key is refused: its kind is held, and it is asked again" }
+	    "the key is refused: its kind is held, and the poll is repeated" }
 };
 
 static void	tell_class(const struct trial *, const char *const words[2],
@@ -68,8 +69,8 @@ trial_load(const struct trial *t, const char *path, int status,
 
 	headers = mem_array(HEADERS_MAX + 2, sizeof(*headers));
 	if (rc < 0 || headers == NULL) {
-		cli_fail(t->cli, "give the answer's body, or all that "
-		    "`curl -i` wrote", "%s: %s", path, po_strerrno(rc < 0 ? rc :
+		cli_fail(t->cli, "give the response's body, or all that `curl "
+		    "-i` wrote", "%s: %s", path, po_strerrno(rc < 0 ? rc :
 		    PO_ENOMEM));
 		mem_free(text);
 		mem_free(headers);
@@ -182,7 +183,8 @@ trial_tell_submit(const struct trial *t, const struct submit_verdict *v)
 	tell(t, "error", v->error);
 	if (v->class == SUBMIT_UNKNOWN && !t->cli->is_json)
 		(void)fputs("  Where the vendor says that nothing was billed, "
-		    "list the answer: see submit in\n  provider.conf(5).\n",
+		    "list the response: see submit in\n"
+		    "  provider.conf(5).\n",
 		    stdout);
 }
 
@@ -235,10 +237,10 @@ tell_class(const struct trial *t, const char *const words[2],
 		text = mem_printf("%s = '%s'  (%s:%d)", rule->key, value,
 		    item->file, item->line);
 	else if (rule->key != NULL)
-		text = mem_printf("%s, as it is where the file does not say",
+		text = mem_printf("%s, by default",
 		    rule->key);
 	else if (words[1] == submit_words[SUBMIT_UNKNOWN][1])
-		text = mem_strdup("no line of the file speaks of it");
+		text = mem_strdup("no rule in the file matches it");
 	tell(t, "because", text);
 	mem_free(text);
 }
@@ -268,7 +270,7 @@ tell_file(const struct trial *t, const struct artifact *a)
 	size_t len = strlen(a->value);
 
 	if (strcmp(a->encoding, "body") == 0)
-		text = mem_strdup("the answer itself");
+		text = mem_strdup("the response itself");
 	else if (strcmp(a->encoding, "url") == 0 ||
 	    strcmp(a->encoding, "text") == 0)
 		text = mem_strndup(a->value, len < 500 ? len : 500);

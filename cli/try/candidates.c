@@ -105,8 +105,8 @@ tell(const struct cli *cli, const PGresult *task, const PGresult *res,
 	(void)printf("%s shows %s%d request%s with the input of task %s, which "
 	    "was sent at %s%s\n", provider, is_cut ? "at least " : "", n,
 	    n == 1 ? "" : "s", id, db_text(task, 0, "marked_text"), n > 0 ?
-	    ":" : ".\nThat proves nothing: its list may be late, or not have "
-	    "all.");
+	    ":" : ".\n"
+	    "That proves nothing: its list may be delayed or incomplete.");
 	table_column(t, "REQUEST", 0);
 	table_column(t, "MADE", 0);
 	table_column(t, "STATE", 0);

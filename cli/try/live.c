@@ -136,7 +136,7 @@ trial_find(struct trial *t, struct find_hit *ret, size_t cap,
 	    (l.call.status / 100 != 2 || http_answer(&l.call, &a) < 0 ||
 	    provider_read_hits(t->provider, &t->task, &a, ret, cap, ret_count,
 	    ret_is_cut) < 0)) {
-		cli_fail(t->cli, l.call.status / 100 == 4 ? "see whether the "
+		cli_fail(t->cli, l.call.status / 100 == 4 ? "check whether the "
 		    "key may read that list" : "try again", "%s does not show "
 		    "its requests: HTTP %d", name, l.call.status);
 		rc = EXIT_CODE_FAILED;
@@ -196,22 +196,22 @@ tell_key(struct live *l)
 	if (http_answer(&l->call, &a) == 0)
 		(void)provider_read_submit(t->provider, &t->task, &a, &v);
 	if (l->call.status / 100 == 2) {
-		(void)printf("%s takes the key %s\n", t->file->desc->name,
+		(void)printf("%s accepts the key %s\n", t->file->desc->name,
 		    name);
 		rc = EXIT_CODE_OK;
 	} else if (provider_key_is_restricted(l->call.status,
 	    buf_text(&l->call.body.text))) {
-		(void)printf("%s takes the key %s; it is restricted, so check "
-		    "that it may generate\n", t->file->desc->name, name);
+		(void)printf("%s accepts the key %s; it is restricted, so "
+		    "check that it may generate\n", t->file->desc->name, name);
 		rc = EXIT_CODE_OK;
 	} else if (v.class == SUBMIT_ACCOUNT) {
-		cli_fail(t->cli, "see that it is whole, and of the right "
-		    "account", "%s refuses the key %s: HTTP %d, %s",
+		cli_fail(t->cli, "check that it is complete, and belongs to "
+		    "the right account", "%s refuses the key %s: HTTP %d, %s",
 		    t->file->desc->name, name, l->call.status,
 		    v.error != NULL ? v.error : "no reason given");
 		rc = EXIT_CODE_FAILED;
 	} else
-		cli_fail(t->cli, NULL, "%s does not say whether it takes the "
+		cli_fail(t->cli, NULL, "%s does not say whether it accepts the "
 		    "key %s: HTTP %d", t->file->desc->name, name,
 		    l->call.status);
 	submit_verdict_done(&v);
@@ -232,7 +232,7 @@ live_open(struct live *l, struct trial *t, const char *folder)
 	rc = path != NULL ? confine_read_secret(path, &l->secret,
 	    &l->secret_len) : PO_ENOMEM;
 	if (rc < 0)
-		cli_fail(t->cli, "call it as a user who may read the key, such "
+		cli_fail(t->cli, "run it as a user who may read the key, such "
 		    "as root; if there is none yet, write it there, as the "
 		    "only line",
 		    "no key in %s", path != NULL ? path : "?");
@@ -246,7 +246,7 @@ live_open(struct live *l, struct trial *t, const char *folder)
 	else if (folder != NULL)
 		l->folder = mem_strdup(folder);
 	if (l->folder != NULL && fd_mkdir_p(l->folder, 0755) < 0) {
-		cli_fail(t->cli, "give another folder by --keep", "%s: %s",
+		cli_fail(t->cli, "give another directory with --keep", "%s: %s",
 		    l->folder, po_strerrno(PO_EIO));
 		return EXIT_CODE_FAILED;
 	}
@@ -287,8 +287,8 @@ agree(const struct trial *t, const struct request *r)
 	char line[16] = "";
 
 	if (!isatty(STDIN_FILENO)) {
-		cli_fail(t->cli, "add --yes", "nobody can be asked whether it "
-		    "may cost money");
+		cli_fail(t->cli, "add --yes", "this may cost money, and there "
+		    "is no terminal to confirm it");
 		return EXIT_CODE_USAGE;
 	}
 	(void)printf("%s %s\nThe provider may bill this.  Send it? [y/N] ",
@@ -340,7 +340,7 @@ ask(struct live *l, enum http_use use, struct request *r)
 	if (c->code == CURLE_OK && c->status != 0)
 		return 0;
 	if (use != HTTP_PAID) {
-		cli_fail(l->t->cli, NULL, "no answer: %s", http_error(c));
+		cli_fail(l->t->cli, NULL, "no response: %s", http_error(c));
 		return EXIT_CODE_FAILED;
 	}
 	f.code = (int)c->code;
@@ -351,7 +351,7 @@ ask(struct live *l, enum http_use use, struct request *r)
 	outcome_decide(&f, &o);
 	cli_fail(l->t->cli, o.class == OUTCOME_UNSENT ? "nothing was sent: try "
 	    "again" : "look at the provider's site before you try again: it "
-	    "may have been billed", "no answer: %s (%s)", http_error(c),
+	    "may have been billed", "no response: %s (%s)", http_error(c),
 	    o.reason);
 	return EXIT_CODE_FAILED;
 }
@@ -422,7 +422,7 @@ buy(struct live *l, struct submit_verdict *s, struct poll_verdict *v)
 		trial_tell_submit(t, s);
 	mem_free(a.headers);
 	if (rc < 0) {
-		cli_fail(t->cli, NULL, "the answer cannot be read: %s",
+		cli_fail(t->cli, NULL, "the response cannot be read: %s",
 		    po_strerrno(rc));
 		return EXIT_CODE_FAILED;
 	}

@@ -85,7 +85,7 @@ fetch(struct search *s, const char *url, struct page *ret)
 		return (ret->body = mem_strndup(body, ret->len)) != NULL &&
 		    (ret->url = mem_strdup(url)) != NULL;
 	if (ret->status != 0)
-		cli_fail(s->trial.cli, ret->status / 100 == 4 ? "see whether "
+		cli_fail(s->trial.cli, ret->status / 100 == 4 ? "check whether "
 		    "the key may read that list" : "try again", "%s does not "
 		    "show its requests: HTTP %d", s->trial.file->desc->name,
 		    ret->status);

@@ -54,8 +54,8 @@ cmd_try(struct cli *cli, int argc, char **argv)
 	if (n < 0)
 		return opts_status(n);
 	if ((w.answer != NULL) + w.is_live + w.is_key > 1)
-		return cli_usage(cli, "--answer, --live and --key are three "
-		    "different questions");
+		return cli_usage(cli, "--answer, --live and --key are mutually "
+		    "exclusive");
 	if ((rc = input_read(cli, w.input, &input)) != 0 ||
 	    (rc = find_provider(&t, argv[0], &model)) != 0)
 		goto out;
@@ -196,8 +196,8 @@ print_submit(struct trial *t)
 		    b.caveat != NULL ? b.caveat : "");
 	if (t->cli->is_tty)
 		(void)fputs("\nNothing was sent.  --live sends it, which may "
-		    "cost money; --answer FILE reads an\nanswer that you "
-		    "have.\n", stderr);
+		    "cost money; --answer FILE reads a\n"
+		    "saved response.\n", stderr);
 	return EXIT_CODE_OK;
 }
 

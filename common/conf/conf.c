@@ -391,9 +391,9 @@ check_worker(struct parse *p, const struct conf *c)
 	    access(c->worker_path, X_OK) != 0))
 		problem_add(p->problems, p->path, parse_line(p,
 		    cfg_getopt(p->cfg, "worker_path")), "worker_path: "
-		    "expected a program that can be run, found \"%.200s\" "
-		    "(%s); name payonce-worker, which `make install` puts "
-		    "into %s", c->worker_path, errno != 0 ? strerror(errno) :
+		    "expected an executable program, found \"%.200s\" (%s); "
+		    "name payonce-worker, which `make install` puts into %s",
+		    c->worker_path, errno != 0 ? strerror(errno) :
 		    "no file", PAYONCE_LIBEXECDIR);
 }
 
@@ -767,9 +767,9 @@ check_provider(struct parse *p, cfg_t *sec, const struct conf *conf,
 		return;
 	near = providers_nearest(conf, k->provider);
 	problem_add(p->problems, p->path, parse_line(p,
-	    cfg_getopt(sec, "provider")), "provider: expected one that a file "
-	    "of providers describes, found \"%.60s\"%s%s", k->provider,
-	    near != NULL ? "; the nearest one is " : conf->nproviders == 0 ?
+	    cfg_getopt(sec, "provider")), "provider: expected one that a "
+	    "provider file defines, found \"%.60s\"%s%s", k->provider,
+	    near != NULL ? "; the closest match is " : conf->nproviders == 0 ?
 	    "; no file is read: see the key `providers`" : "",
 	    near != NULL ? near : "");
 }
@@ -806,8 +806,8 @@ read_command(struct parse *p, cfg_t *sec, struct conf_kind *k)
 		    program);
 	else if (access(program, X_OK) != 0)
 		problem_add(p->problems, p->path, parse_line(p, opt),
-		    "command: expected a program that can be run, found "
-		    "\"%.200s\" (%s)", program, strerror(errno));
+		    "command: expected an executable program, found \"%.200s\" "
+		    "(%s)", program, strerror(errno));
 }
 
 /* Adds an entry for each kind that takes orders at path; false if none does. */

@@ -581,7 +581,7 @@ on_error(cfg_t *cfg, const char *fmt, va_list ap)
 		problem_add(parsing->problems, parsing->path, cfg->line,
 		    "%.64s: there is no such key in %s%s%s", wrong,
 		    strcmp(cfg->name, "root") == 0 ? "this file" : cfg->name,
-		    near != NULL ? "; the nearest one is " : "",
+		    near != NULL ? "; the closest match is " : "",
 		    near != NULL ? near : "");
 		return;
 	}

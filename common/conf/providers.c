@@ -295,14 +295,14 @@ copy_like(struct parse *main, const struct conf *conf, struct desc *d)
 			near = providers_nearest(conf, like->values[0]);
 			problem_add(main->problems, like->file, like->line,
 			    "provider %s: like: expected a provider that a "
-			    "file describes, found \"%.60s\"%s%s", d->name,
-			    like->values[0], near != NULL ? "; the nearest "
-			    "one is " : "", near != NULL ? near : "");
+			    "file defines, found \"%.60s\"%s%s", d->name,
+			    like->values[0], near != NULL ? "; the closest "
+			    "match is " : "", near != NULL ? near : "");
 			return;
 		}
 		if (++steps > conf->nproviders) {
 			problem_add(main->problems, like->file, like->line,
-			    "provider %s: like: the copies go in a circle; "
+			    "provider %s: like: the references form a cycle; "
 			    "write one of the providers out", d->name);
 			return;
 		}

@@ -89,7 +89,7 @@ confine_calls(int flags)
 	int rc = 0, err = 0;
 
 #ifdef PAYONCE_SANITIZED
-	log_debug("no list of system calls: the sanitizer has its own");
+	log_debug("no system call filter: the sanitizer makes its own calls");
 	return;
 #endif
 	memset(&sa, 0, sizeof(sa));
@@ -99,7 +99,7 @@ confine_calls(int flags)
 		fatal("cannot handle SIGSYS");
 	ctx = seccomp_init(SCMP_ACT_TRAP);
 	if (ctx == NULL)
-		fatalx("no memory for the list of system calls");
+		fatalx("out of memory for the system call filter");
 	errno = 0;
 	/* sorted as a tree, so that a call costs only a few comparisons */
 	rc = seccomp_attr_set(ctx, SCMP_FLTATR_CTL_OPTIMIZE, 2);
@@ -261,7 +261,7 @@ sandbox_on_refused(int sig, siginfo_t *info, void *context)
 	    info->si_syscall);
 	log_warnx("the system call %s (%d) is not on this worker's list and "
 	    "was refused: an attack, or a library that needs it (then report "
-	    "it, and set sandbox = no until it is mended)",
+	    "it, and set sandbox = no until it is fixed)",
 	    name != NULL ? name : "?", info->si_syscall);
 	_exit(EXIT_CODE_REFUSED);
 }

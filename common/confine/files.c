@@ -85,7 +85,7 @@ files_resolve(const char *path)
 	char *real = path != NULL ? realpath(path, NULL) : NULL;
 
 	if (path != NULL && real == NULL && (real = mem_strdup(path)) == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	return real;
 }
 
@@ -93,8 +93,8 @@ static void
 files_restrict(int ruleset)
 {
 	if (syscall(SYS_landlock_restrict_self, ruleset, 0) == -1)
-		fatal("the kernel does not fence files (Landlock); set "
-		    "sandbox = no in payonce.conf to go without");
+		fatal("the kernel cannot restrict file access (Landlock); set "
+		    "sandbox = no in payonce.conf to run without it");
 	fd_close(&ruleset);
 }
 
@@ -133,7 +133,8 @@ confine_files(const struct confine_paths *paths)
 	abi = syscall(SYS_landlock_create_ruleset, NULL, 0,
 	    LANDLOCK_CREATE_RULESET_VERSION);
 	if (abi < ABI_MIN) {
-		log_debug("files are not fenced: this kernel has no Landlock");
+		log_debug("file access is not restricted: this kernel has no "
+		    "Landlock");
 		return;
 	}
 	if (abi >= ABI_TRUNCATE)
@@ -207,7 +208,7 @@ files_allow_entries(int ruleset, const char *path,
 		inner = mem_printf("%s/%s", path[1] != '\0' ? path : "",
 		    e->d_name);
 		if (inner == NULL)
-			fatalx("no memory to start");
+			fatalx("out of memory at startup");
 		files_allow_around(ruleset, inner, hidden);
 		mem_free(inner);
 	}
@@ -273,8 +274,8 @@ files_open(int abi)
 #endif
 	fd = syscall(SYS_landlock_create_ruleset, &attr, len, 0);
 	if (fd == -1)
-		fatal("the kernel does not fence files (Landlock); set "
-		    "sandbox = no in payonce.conf to go without");
+		fatal("the kernel cannot restrict file access (Landlock); set "
+		    "sandbox = no in payonce.conf to run without it");
 	return (int)fd;
 }
 
@@ -294,16 +295,16 @@ files_allow(int ruleset, const char *path, uint64_t access)
 	    errno == EACCES))
 		return;
 	if (fd == -1)
-		fatal("%s cannot be opened: leaves, another worker goes on",
+		fatal("cannot open %s; exiting, another worker takes over",
 		    path);
 	if (fstat(fd, &st) == -1)
-		fatal("%s cannot be looked at: leaves, another worker goes on",
+		fatal("cannot stat %s; exiting, another worker takes over",
 		    path);
 	if (!S_ISDIR(st.st_mode))
 		attr.allowed_access &= FS_OF_FILE;
 	attr.parent_fd = fd;
 	if (syscall(SYS_landlock_add_rule, ruleset, LANDLOCK_RULE_PATH_BENEATH,
 	    &attr, 0) == -1)
-		fatal("%s cannot be named to Landlock", path);
+		fatal("cannot add a Landlock rule for %s", path);
 	fd_close(&fd);
 }

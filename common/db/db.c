@@ -120,8 +120,8 @@ db_remedy(const char *conninfo, const char *user, const char *why)
 			if (user == NULL || geteuid() != 0)
 				user = me != NULL ? me->pw_name : "you";
 			next = mem_printf("%s cannot read %s: the file must "
-			    "belong to %s, with mode 600, in a folder that it "
-			    "may enter", user, o->val, user);
+			    "belong to %s, with mode 600, in a directory that "
+			    "it may enter", user, o->val, user);
 		}
 	PQconninfoFree(opts);
 	return next != NULL ? next : mem_strdup(remedy_connect(why));
@@ -165,7 +165,7 @@ db_connect_as(const char *user, const char *const *keys,
 		(void)setenv("HOME", home, 1);
 	mem_free(home);
 	if (seteuid(0) != 0)
-		fatal("cannot be root again");
+		fatal("cannot regain root privileges");
 	return db;
 }
 
@@ -265,18 +265,20 @@ static const struct {
 	const char	*state;		/* the beginning of a SQLSTATE */
 	const char	*next;
 } remedies[] = {
-	{ "22021", "give every word in UTF-8; `locale` shows what the terminal "
-	    "writes" },
-	{ "22", "see which of the words it means; `payonce help VERB` shows "
+	{ "22021", "give every argument in UTF-8; `locale` shows what the "
+	    "terminal writes" },
+	{ "22", "check which argument it refers to; `payonce help VERB` shows "
 	    "what belongs where" },
-	{ "25006", "this server (or this role) only reads: connect to the "
+	{ "25006", "this server (or this role) is read-only: connect to the "
 	    "primary" },
-	{ "40", "call it again: somebody else was at the same rows" },
-	{ "53100", "make room on the disk of the database server" },
-	{ "53", "the database server has too little of that: see its log" },
-	{ "54", "give it less" },
-	{ "55P03", "somebody else holds the row; call it again" },
-	{ "57014", "the server or somebody ended it: see statement_timeout" },
+	{ "40", "run the command again: it conflicted with another "
+	    "transaction" },
+	{ "53100", "free some disk space on the database server" },
+	{ "53", "the database server is short of resources: see its log" },
+	{ "54", "use a smaller input" },
+	{ "55P03", "another transaction has locked the row; run the command "
+	    "again" },
+	{ "57014", "the statement was canceled: see statement_timeout" },
 };
 
 const char *
@@ -310,7 +312,7 @@ explain_refusal(struct cli *cli, const PGresult *res, const char *state)
 			break;
 		}
 	cli_fail(cli, hint, "%s%s%s%s%s", who,
-	    text != NULL ? text : "no, without a reason",
+	    text != NULL ? text : "an error without a message",
 	    detail != NULL ? " (" : "", detail != NULL ? detail : "",
 	    detail != NULL ? ")" : "");
 }
@@ -324,8 +326,8 @@ db_explain(struct cli *cli, const PGresult *res)
 
 	if (state == NULL || PQstatus(cli->db) != CONNECTION_OK) {
 		why = one_line(PQerrorMessage(cli->db));
-		cli_fail(cli, "the last command may have happened or not: look "
-		    "with `payonce show` before you repeat it",
+		cli_fail(cli, "the last command may or may not have taken "
+		    "effect: check with `payonce show` before you repeat it",
 		    "the connection to %s was lost: %s",
 		    cli->where != NULL ? cli->where : "the database",
 		    why != NULL ? why : "out of memory");

@@ -100,7 +100,7 @@ opts_parse(struct cli *cli, int argc, char **argv, const struct opt *opts,
 			is_help = true;
 		} else if (argv[i][1] != '-') {
 			(void)cli_usage(cli, "there is no option %s "
-			    "(-c and -d stand before the verb)", argv[i]);
+			    "(-c and -d precede the verb)", argv[i]);
 			return -1;
 		} else if ((taken = opt_take(cli, all, nopts, argv + i,
 		    argc - i)) == 0) {
@@ -112,11 +112,11 @@ opts_parse(struct cli *cli, int argc, char **argv, const struct opt *opts,
 		return -2;
 	}
 	if (n < min_words) {
-		(void)cli_usage(cli, "a word is missing");
+		(void)cli_usage(cli, "an argument is missing");
 		return -1;
 	}
 	if (max_words >= 0 && n > max_words) {
-		(void)cli_usage(cli, "\"%s\" is one word too many",
+		(void)cli_usage(cli, "unexpected argument \"%s\"",
 		    argv[max_words]);
 		return -1;
 	}
@@ -238,7 +238,7 @@ opts_task_or_job(struct cli *cli, int argc, char **argv, const char **ret_job)
 		return n;
 	if ((n == 1) == (job != NULL)) {
 		(void)cli_usage(cli, n == 1 ? "name a task or a job, not "
-		    "both" : "a word is missing: the task's id");
+		    "both" : "an argument is missing: the task's id");
 		return -1;
 	}
 	rc = job != NULL ? opts_job(cli, &job) : opts_task(cli, argv[0], &id);
@@ -271,7 +271,7 @@ opts_i64(const struct cli *cli, const char *what, const char *text,
 		(void)cli_usage(cli, "%s is too large: %s", what, text);
 	else if (rc == PO_ERANGE || num_parse_i64(text, INT64_MIN, min,
 	    ret) == 0)
-		(void)cli_usage(cli, "%s is %s, but the least is %lld", what,
+		(void)cli_usage(cli, "%s is %s, but the minimum is %lld", what,
 		    text, (long long)min);
 	else
 		(void)cli_usage(cli, "%s must be a number, not \"%s\"", what,

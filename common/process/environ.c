@@ -73,7 +73,7 @@ environ_take_secrets(void)
 			continue;
 		list = mem_grow(list, n + 2, sizeof(*list));
 		if (list == NULL || (list[n] = mem_strdup(*e)) == NULL)
-			fatalx("no memory to start");
+			fatalx("out of memory at startup");
 		list[++n] = NULL;
 	}
 	erase_if(is_secret);

@@ -50,9 +50,9 @@ static const int fence_kept[] = { CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_KILL,
 const char *
 fence_why(void)
 {
-	return errno == ENOMEM ? "no list of system calls (seccomp)" :
-	    "the kernel takes no list of system calls (seccomp); set "
-	    "sandbox = no in payonce.conf to go without";
+	return errno == ENOMEM ? "no system call filter (seccomp)" :
+	    "the kernel rejects the system call filter (seccomp); set sandbox "
+	    "= no in payonce.conf to run without it";
 }
 
 int

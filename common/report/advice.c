@@ -136,7 +136,7 @@ advise_requeue(const struct advice *a, const char *when, const char *note)
 	words_span(a->send_s, span, sizeof(span));
 	text = mem_printf("%s%s%s%s:", when, a->send_s > 0 ? ", refused for "
 	    : "", a->send_s > 0 ? span : "", a->send_s > 0 ? " more without "
-	    "--force, because an answer may still come" : "");
+	    "--force, because a response may still arrive" : "");
 	if (text != NULL)
 		advise(a, text, "requeue", note);
 	mem_free(text);
@@ -178,8 +178,8 @@ own_id_sent(const struct advice *a, const struct provider *p)
 static void
 advise_each(const struct advice *a)
 {
-	say(a, "Some are there? Decide about each of these first, as this "
-	    "tells it for one:");
+	say(a, "If some are there, resolve each of them first; this shows how "
+	    "for one:");
 	(void)fprintf(a->out, "%s  %s%s show %s%s\n", a->indent,
 	    colour_on(a->cli, COLOUR_BOLD), a->command,
 	    db_text(a->res, a->row, "id"), colour_off(a->cli, COLOUR_BOLD));
@@ -188,9 +188,9 @@ advise_each(const struct advice *a)
 static void
 advise_result(const struct advice *a)
 {
-	advise(a, "It is there? It cannot be asked for by an id: take its "
-	    "result from there, which is paid already (JSON, such as "
-	    "{\"artifacts\": [{\"path\": \"/path/of/it.png\"}]}):",
+	advise(a, "If it is there, copy its paid result, since it cannot be "
+	    "fetched by an id (JSON, such as {\"artifacts\": [{\"path\": "
+	    "\"/path/of/it.png\"}]}):",
 	    "succeeded --result JSON", "brought its result");
 }
 
@@ -203,9 +203,9 @@ advice_print_adopt(const struct cli *cli, FILE *out, const char *task,
 	char		*quoted = clean == NULL ? NULL : words_quote(clean);
 	char		*action = quoted == NULL ? NULL : mem_printf("adopt "
 			    "--request-id %s", quoted);
-	char		*when = clean == NULL ? NULL : mem_printf("Is %s that "
-			    "of task %s? Take its result, which is paid "
-			    "already:", clean, task);
+	char		*when = clean == NULL ? NULL : mem_printf("If %s is "
+			    "the request of task %s, take its result, which is "
+			    "paid already:", clean, task);
 	struct advice	 a = { .cli = cli, .out = out, .indent = "",
 	    .command = command, .which = task, .count = 1 };
 
@@ -222,8 +222,8 @@ advice_print_adopt(const struct cli *cli, FILE *out, const char *task,
 static void
 advise_candidates(const struct advice *a)
 {
-	say(a, "This asks there for requests with its input, and changes "
-	    "nothing:");
+	say(a, "This searches the provider for requests with its input, and "
+	    "changes nothing:");
 	(void)fprintf(a->out, "%s  %s%s parked --candidates %s%s\n", a->indent,
 	    colour_on(a->cli, COLOUR_BOLD), a->command, a->which,
 	    colour_off(a->cli, COLOUR_BOLD));
@@ -243,7 +243,7 @@ advise_search(const struct advice *a)
 
 	text = host == NULL ? NULL : mem_printf("Host %s may have sent %s and "
 	    "is silent. Start payonced there first: its receipt may have the "
-	    "answer.", host, a->count > 1 ? "them" : "it");
+	    "response.", host, a->count > 1 ? "them" : "it");
 	if (text != NULL)
 		say(a, text);
 	mem_free(text);
@@ -270,15 +270,15 @@ advise_search(const struct advice *a)
 	else if (p != NULL && !provider_can_poll(p, &found))
 		advise_result(a);
 	else
-		advise(a, p != NULL ? "It is there? Take its result, which is "
-		    "paid already (ID is what the provider calls it):" :
-		    "It is there? Take its result, which is paid already, if "
-		    "it can be asked for by its id (ID is what the provider "
-		    "calls it):", "adopt --request-id ID", "found it");
-	advise_requeue(a, a->count > 1 ? "The others are surely not there? "
-	    "Send them again (pays twice for each where you are wrong)" :
-	    "It is surely not there? Send it again (pays twice if you are "
-	    "wrong)", "not there");
+		advise(a, p != NULL ? "If it is there, take its result, which "
+		    "is paid already (ID is the provider's request id):" :
+		    "If it is there and can be fetched by its id, take its "
+		    "result, which is paid already (ID is the provider's "
+		    "request id):", "adopt --request-id ID", "found it");
+	advise_requeue(a, a->count > 1 ? "If the others are certainly not "
+	    "there, send them again (pays twice for each where you are wrong)" :
+	    "If it is certainly not there, send it again (pays twice if you "
+	    "are wrong)", "not there");
 }
 
 /* With a request id the provider can be asked. */
@@ -302,16 +302,16 @@ advise_request(const struct advice *a, const char *request)
 		say(a, text);
 	mem_free(text);
 	if (can_poll)
-		advise(a, a->count > 1 ? "They are done or still run there? "
-		    "Ask for them again, which costs nothing:" : "It is done "
-		    "or still runs there? Ask for it again, which costs "
+		advise(a, a->count > 1 ? "If they are done or still running, "
+		    "poll them again, which costs nothing:" : "If it is "
+		    "done or still running, poll it again, which costs "
 		    "nothing:", "adopt", "ask again");
 	else if (a->count > 1)
 		advise_each(a);
 	else
 		advise_result(a);
-	advise_requeue(a, a->count > 1 ? "They failed there? Pay for new "
-	    "ones" : "It failed there? Pay for a new one", "failed there");
+	advise_requeue(a, a->count > 1 ? "If they failed there, pay for new "
+	    "ones" : "If it failed there, pay for a new one", "failed there");
 }
 
 /* The answer is on the row, but not all of its files could be fetched. */
@@ -319,18 +319,18 @@ static void
 advise_saved(const struct advice *a)
 {
 	char	*one = mem_printf("The result is on the row already (payonce "
-		    "show %s). Is it good?", a->which);
+		    "show %s). To accept it:", a->which);
 
 	if (one != NULL)
 		advise(a, a->count > 1 ? "The results are on the rows already "
-		    "(payonce show). Are they good?" : one, "succeeded",
+		    "(payonce show). To accept them:" : one, "succeeded",
 		    "it is good");
 	mem_free(one);
-	advise(a, "Is what kept its files away put right (the provider's file, "
-	    "max_artifact; payonce reload)? Read the saved answer again, which "
-	    "costs nothing:", "adopt", "read it again");
-	advise_requeue(a, a->count > 1 ? "They are of no use? Pay for new "
-	    "ones" : "It is of no use? Pay for a new one", "of no use");
+	advise(a, "Once the cause of the failed download is fixed (the "
+	    "provider's file, max_artifact; payonce reload), read the saved "
+	    "response again, which costs nothing:", "adopt", "read it again");
+	advise_requeue(a, a->count > 1 ? "If they are unusable, pay for new "
+	    "ones" : "If it is unusable, pay for a new one", "of no use");
 }
 
 static void
@@ -344,8 +344,8 @@ advise_all(const struct advice *a)
 		advise_request(a, request);
 	else
 		advise_search(a);
-	advise(a, a->count > 1 ? "Not worth it? Give them up:" :
-	    "Not worth it? Give it up:", "failed", "not worth it");
+	advise(a, a->count > 1 ? "To give them up:" :
+	    "To give it up:", "failed", "not worth it");
 }
 
 void

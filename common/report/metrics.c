@@ -99,7 +99,7 @@ static const struct source	sources[] = {
 		"within its lease." } } },
 	{ hosts_sql, {
 	    { "host_seen_timestamp_seconds", "gauge", "host", "When a host "
-		"that has not said goodbye was seen last." } } },
+		"that has not shut down was last seen." } } },
 	{ finished_sql, {
 	    { "tasks_finished_total", "counter", "kind provider status",
 		"Tasks that ended after their request was sent." } } },
@@ -107,8 +107,8 @@ static const struct source	sources[] = {
 	{ money_sql, {
 	    { "spent", "gauge", "kind provider currency", "Money spent on what "
 		"has ended: what was billed, or else the estimate." },
-	    { "at_risk", "gauge", "kind provider currency", "Money of lost "
-		"answers: nobody knows yet whether it was charged." },
+	    { "at_risk", "gauge", "kind provider currency", "Cost of lost "
+		"responses, which may or may not have been billed." },
 	    { "unpriced", "gauge", "kind provider currency", "Requests without "
 		"a known price, which are in no sum." } } },
 	{ sql_token_totals, {
@@ -133,10 +133,10 @@ static const struct source	sources[] = {
 	    { "budget_limit", "gauge", "budget customer currency", "Money that "
 		"a budget allows in its period." } } },
 	{ durations_sql, {
-	    { "usual_seconds", "gauge", "kind model", "How long half of the "
-		"last generations took at most." },
-	    { "late_seconds", "gauge", "kind model", "How long all but one of "
-		"twenty of the last generations took at most." } } }
+	    { "usual_seconds", "gauge", "kind model", "Median duration of "
+		"recent generations." },
+	    { "late_seconds", "gauge", "kind model", "95th percentile of the "
+		"duration of recent generations." } } }
 };
 
 /* One label, if the row has it; sep: what stands before it. */

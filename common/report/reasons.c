@@ -17,36 +17,37 @@ struct reason {
 static const struct reason reasons[] = {
 	/* parked */
 	{ NULL, "died_in_send_window", "The worker died after it was allowed "
-	    "to send and before the provider's answer was kept: it may have "
-	    "been billed or not." },
+	    "to send and before the provider's response was saved: it may have "
+	    "been billed." },
 	{ NULL, "host_waived", "A host that was lost with its receipts may "
-	    "have sent it before the database forgot: it may have been billed "
-	    "or not." },
+	    "have sent it before the database lost commits: it may have been "
+	    "billed." },
 	{ NULL, "batch_parked", "The outcome of its vendor batch is unknown; "
 	    "one resolve of that task decides all its rows." },
 	{ NULL, "lines_missing", "The vendor batch has ended, and some of its "
 	    "rows have no line, two lines or an unclear one in its results." },
 	{ NULL, "batch_expired", "Its vendor batch expired before it ran." },
-	{ NULL, "batch_full", "The vendor's queue had no room for its batch." },
-	{ NULL, "batch_invalid", "The vendor refused its batch for another "
-	    "row." },
+	{ NULL, "batch_full", "The vendor's queue was too full for its vendor "
+	    "batch." },
+	{ NULL, "batch_invalid", "Its vendor batch was refused because of "
+	    "another row." },
 	{ NULL, "batch_unsent", "Its vendor batch was not sent." },
 	{ NULL, "receipt_superseded", "A receipt came for an attempt that a "
 	    "person or a later attempt had replaced; what it cost is "
 	    "counted." },
 	{ NULL, "accepted_without_id", "The provider accepted the request, "
-	    "but its answer held no readable request id." },
-	{ NULL, "no_answer", "The request went out and no answer came back: "
-	    "it may have been billed or not." },
-	{ NULL, "broken_answer", "The request went out and the answer broke "
-	    "off: it may have been billed or not." },
+	    "but its response had no readable request id." },
+	{ NULL, "no_answer", "The request was sent and no response arrived: it "
+	    "may have been billed." },
+	{ NULL, "broken_answer", "The request was sent and the response was "
+	    "cut off: it may have been billed." },
 	{ "FAILED", "timeout", "The program ran longer than its kind's "
 	    "timeout." },
-	{ NULL, "timeout", "The request went out and no answer came in time: "
-	    "it may have been billed or not." },
+	{ NULL, "timeout", "The request was sent and no response arrived in "
+	    "time: it may have been billed." },
 	{ NULL, "receipt_exists", "A receipt of this attempt says that a "
-	    "request left: it may have been billed or not." },
-	{ NULL, "answer_too_big", "The answer was too big to read." },
+	    "request was sent: it may have been billed." },
+	{ NULL, "answer_too_big", "The response was too large to read." },
 	{ NULL, "refused_for_now", "The provider refused the key or applied a "
 	    "rate limit, and the caller got that response.  Nothing was "
 	    "billed." },
@@ -62,33 +63,33 @@ static const struct reason reasons[] = {
 	    "event." },
 	{ NULL, "stream_incomplete", "The stream ended without its final "
 	    "event.  What arrived is kept." },
-	{ NULL, "answer_not_judged", "The answer does not prove whether the "
+	{ NULL, "answer_not_judged", "The response does not prove whether the "
 	    "request was accepted." },
-	{ NULL, "gate_missed", "An answer came to a request that was not seen "
-	    "to leave: it may have been billed or not." },
-	{ NULL, "unknown", "Nobody can tell whether the request was billed." },
-	{ NULL, "poll_deadline", "The provider was asked until the deadline "
+	{ NULL, "gate_missed", "A response arrived although the request was "
+	    "not seen to be sent: it may have been billed." },
+	{ NULL, "unknown", "It is unknown whether the request was billed." },
+	{ NULL, "poll_deadline", "The provider was polled until the deadline "
 	    "and had not finished; it may still finish." },
 	{ NULL, "ended_with_nothing", "The provider says that it is done, but "
 	    "gave no result." },
 	{ NULL, "gone", "The provider does not know the request any more." },
 	{ NULL, "provider_gone", "The provider does not know the request any "
 	    "more." },
-	{ NULL, "foreign_poll_url", "The provider wants to be asked on a host "
-	    "that its file does not allow." },
+	{ NULL, "foreign_poll_url", "The provider's poll URL is on a host that "
+	    "its file does not allow." },
 	{ NULL, "nothing_to_poll", "The provider cannot be asked for this "
 	    "request by its id." },
-	{ NULL, "not_json", "The provider's answer is no JSON." },
-	{ NULL, "json_too_deep", "The provider's answer is JSON of more than "
+	{ NULL, "not_json", "The provider's response is not JSON." },
+	{ NULL, "json_too_deep", "The provider's response is JSON of more than "
 	    "64 levels, which is not read." },
-	{ NULL, "answer_of_another", "The provider answered about somebody "
-	    "else's request: the poll is repeated." },
-	{ NULL, "no_status", "The provider's answer does not say how far the "
-	    "request is." },
-	{ NULL, "foreign_url", "The result lies on a host that the provider's "
+	{ NULL, "answer_of_another", "The provider's response was for another "
+	    "request: the poll is repeated." },
+	{ NULL, "no_status", "The provider's response does not state the "
+	    "request's status." },
+	{ NULL, "foreign_url", "The result is on a host that the provider's "
 	    "file does not allow." },
-	{ NULL, "artifact_lost", "The result is paid for and saved, and a file "
-	    "of it cannot be had." },
+	{ NULL, "artifact_lost", "The result is paid for and saved, but one of "
+	    "its files cannot be downloaded." },
 	{ NULL, "result_too_large", "The result is too long to look for its "
 	    "files in; all of it is kept." },
 	{ NULL, "input_unreadable", "The task's input, a long one, could not "
@@ -103,14 +104,14 @@ static const struct reason reasons[] = {
 	    "input, and another task may have made it." },
 	{ NULL, "not_found", "The provider does not show the request (yet), "
 	    "or several like it: that proves nothing." },
-	{ NULL, "unstorable", "The database cannot store what was answered; "
-	    "the receipt has it." },
+	{ NULL, "unstorable", "The database cannot store the response; the "
+	    "receipt has it." },
 	/* failed */
 	{ "FAILED", "http_", "The provider refused the request." },
 	{ "PENDING", "http_", "The provider refused it for now; nothing was "
 	    "billed." },
-	{ NULL, "http_", "The provider's answer has a status that proves "
-	    "nothing: it may have been billed or not." },
+	{ NULL, "http_", "The provider's response has a status that proves "
+	    "nothing: it may have been billed." },
 	{ NULL, "rejected", "The provider refused the request." },
 	{ NULL, "failed", "It failed, and no reason was given." },
 	{ NULL, "provider_failed", "The provider says that it failed." },
@@ -125,17 +126,17 @@ static const struct reason reasons[] = {
 	    "there." },
 	{ NULL, "exit_", "The program ended with an error." },
 	{ NULL, "signal_", "The program was ended by a signal." },
-	{ NULL, "bad_output", "The program's output is no JSON." },
+	{ NULL, "bad_output", "The program's output is not JSON." },
 	{ NULL, "output_too_big", "The program printed too much." },
 	{ NULL, "too_many_files", "The program left too many files in its "
-	    "output folder." },
+	    "output directory." },
 	{ NULL, "bad_file_name", "The program gave a file a name that is not "
 	    "UTF-8: let it take another one, and enqueue the task again." },
 	/* back in the queue */
 	{ NULL, "throttled", "The provider asks to slow down; nothing was "
 	    "billed." },
 	{ NULL, "account", "The provider refuses the key or the account: its "
-	    "kind is held until that is in order; nothing was billed." },
+	    "kind is held until that is fixed; nothing was billed." },
 	{ NULL, "breaker", "Its kind is held because several submissions in a "
 	    "row got no usable response." },
 	{ NULL, "budget", "Its budget has too little left; nothing was "
@@ -144,24 +145,24 @@ static const struct reason reasons[] = {
 	    "in flight; it starts when they have settled." },
 	{ NULL, "unsent", "Nothing was sent." },
 	{ NULL, "not_sent", "Nothing was sent." },
-	{ NULL, "not_started", "It was given back before it was begun." },
-	{ NULL, "drain", "payonced stopped, or read its configuration anew; "
+	{ NULL, "not_started", "It was released before it had started." },
+	{ NULL, "drain", "payonced stopped, or reloaded its configuration; "
 	    "nothing was sent." },
-	{ NULL, "leaving", "The worker was to leave; nothing was sent." },
+	{ NULL, "leaving", "The worker was shutting down; nothing was sent." },
 	{ NULL, "connection_closed", "The provider closed an idle connection; "
 	    "nothing was sent." },
-	{ NULL, "mark_timeout", "The database did not answer in time; nothing "
+	{ NULL, "mark_timeout", "The database did not reply in time; nothing "
 	    "was sent." },
 	{ NULL, "mark_lost", "The database's permission to send was lost; "
 	    "nothing was sent." },
-	{ NULL, "gate_refused", "The last check before sending said no; "
-	    "nothing was sent." },
+	{ NULL, "gate_refused", "The last check before sending failed; nothing "
+	    "was sent." },
 	{ NULL, "deadman_failed", "The host could not arm the timer that ends "
 	    "a late worker; nothing was sent." },
 	{ NULL, "orphaned", "The worker's supervisor was gone; the worker "
 	    "stopped before it did more." },
-	{ NULL, "receipt_unwritable", "The disk of the host refuses receipts: "
-	    "make room in state_dir/receipts; nothing was sent." },
+	{ NULL, "receipt_unwritable", "The host cannot write receipts: free "
+	    "some space in state_dir/receipts; nothing was sent." },
 	{ NULL, "no_memory", "The host had no memory left for it." },
 	{ NULL, "lease_lost", "The lease ended before it was done." },
 	{ NULL, "upload_failed", "A file that it takes from another step could "
@@ -170,8 +171,8 @@ static const struct reason reasons[] = {
 	    "cost; nothing was sent." },
 	{ NULL, "connect_timeout", "The provider could not be reached in "
 	    "time; nothing was sent." },
-	{ NULL, "connect_failed", "No connection to the provider: see that "
-	    "the host reaches it; nothing was sent." },
+	{ NULL, "connect_failed", "No connection to the provider: check the "
+	    "host's network; nothing was sent." },
 	{ NULL, "resolve_failed", "The provider's host name has no address: "
 	    "see the host's DNS; nothing was sent." },
 	{ NULL, "tls_failed", "The provider's certificate or TLS was refused: "
@@ -202,7 +203,7 @@ words_hold(const char *reason)
 	if (strcmp(reason, "account") == 0)
 		return "the key or the account does not work";
 	if (strcmp(reason, "breaker") == 0)
-		return "too many submissions in a row got no usable answer";
+		return "too many submissions in a row got no usable response";
 	return strcmp(reason, "operator") == 0 ? "a person held it" : NULL;
 }
 
@@ -238,7 +239,7 @@ sentences[TASK_STATUS_MAX + 1][TASK_STATUS_MAX] = {
 	},
 	[TASK_RUNNING] = {
 		[TASK_PENDING] = "back in the queue: nothing was billed",
-		[TASK_RUNNING] = "goes on",
+		[TASK_RUNNING] = "continues",
 		[TASK_SUBMITTED] = "the provider accepted it and gave its id",
 		[TASK_SUCCEEDED] = "succeeded, the result is saved",
 		[TASK_FAILED] = "failed",
@@ -246,7 +247,7 @@ sentences[TASK_STATUS_MAX + 1][TASK_STATUS_MAX] = {
 		[TASK_OUTCOME_UNKNOWN] = "parked: a person must decide",
 	},
 	[TASK_SUBMITTED] = {
-		[TASK_SUBMITTED] = "goes on by its request id, without "
+		[TASK_SUBMITTED] = "continues with its request id, without "
 		    "paying again",
 		[TASK_SUCCEEDED] = "succeeded, the result is saved",
 		[TASK_FAILED] = "the provider says that it failed",
@@ -255,7 +256,7 @@ sentences[TASK_STATUS_MAX + 1][TASK_STATUS_MAX] = {
 		[TASK_OUTCOME_UNKNOWN] = "parked: a person decides",
 	},
 	[TASK_OUTCOME_UNKNOWN] = {
-		[TASK_SUBMITTED] = "the request id was found: it goes on, "
+		[TASK_SUBMITTED] = "the request id was found: it continues "
 		    "without paying again",
 		[TASK_PENDING] = "a person decided to send it again",
 		[TASK_FAILED] = "a person gave it up",
@@ -272,30 +273,30 @@ static const struct {
 	{ "marked", "about to send: from here on it may be billed" },
 	{ "result_saved", "the result is saved; its files are fetched" },
 	{ "lease_expired", "the worker is gone: its lease ended" },
-	{ "recovered", "taken over from where the row says it is" },
+	{ "recovered", "taken over in the state that the row records" },
 	{ "cancel_requested", "asked to cancel it" },
 	{ "given_up", "its run no longer replays this response" },
 	{ "asked_again", "its client sent the same again, and is given this "
 	    "one" },
 	{ "order_restored", "the database had lost the order; a receipt "
 	    "restored it" },
-	{ "note", "a word from its worker" },
-	{ "resolved_adopt", "a person found its request id: it goes on, "
+	{ "note", "a note from its worker" },
+	{ "resolved_adopt", "a person found its request id: it continues "
 	    "without paying again" },
 	{ "resolved_requeue", "a person decided to send it again" },
 	{ "resolved_failed", "a person gave it up" },
-	{ "resolved_succeeded", "a person brought its result" },
+	{ "resolved_succeeded", "a person supplied its result" },
 	{ "callback", "the provider's callback named the request id, and a "
 	    "poll confirmed it" },
 	{ "callback_late", "a callback shows that the provider accepted an "
 	    "attempt that was given up" },
 	{ "receipt_submitted", "the local receipt holds the request id: it "
-	    "goes on, without paying again" },
+	    "continues without paying again" },
 	{ "receipt_result", "the local receipt holds the result" },
 	{ "receipt_rejected", "the local receipt says that the provider "
 	    "refused it: nothing was billed" },
 	{ "receipt_unsent", "the local receipt proves that nothing was sent" },
-	{ "receipt_superseded", "a late receipt came: kept as a note only" },
+	{ "receipt_superseded", "a late receipt arrived: kept as a note only" },
 	{ "request_id_shared", "another task has the same request id" },
 	{ "parent_failed", "canceled: a task before it did not succeed" },
 	{ "max_requeues", "failed: it was started too often" },

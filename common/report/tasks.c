@@ -22,8 +22,8 @@ tasks_fault(const struct task_filter *f)
 		return mem_printf("a job is a number, not \"%s\"", f->job);
 	if (f->before != NULL && num_parse_i64(f->before, 1, INT64_MAX,
 	    &n) != 0)
-		return mem_printf("tasks before \"%s\" are asked for, which is "
-		    "no task's id", f->before);
+		return mem_printf("tasks before \"%s\" were requested, but "
+		    "that is not a task id", f->before);
 	return NULL;
 }
 
@@ -35,8 +35,8 @@ tasks_refusal(const PGresult *res)
 
 	if (state == NULL || strncmp(state, "22", 2) != 0)
 		return NULL;
-	return mem_strdup(strcmp(state, "22021") == 0 ? "what is looked for "
-	    "must be text in UTF-8" : "since and until take an age such as 2h "
+	return mem_strdup(strcmp(state, "22021") == 0 ? "the search text must "
+	    "be UTF-8" : "since and until take an age such as 2h "
 	    "or 30min, or a time such as '2027-01-31 03:00'");
 }
 

@@ -184,10 +184,10 @@ users_write(struct cli *cli, const char *secrets_dir, const char *path,
 	if (rc == 0 && chmod(path, 0600) == -1)
 		rc = PO_EIO;
 	if (rc == PO_ENOENT)
-		cli_fail(cli, "the first word of each line there is a name",
+		cli_fail(cli, "each line there begins with a name",
 		    "%s has no \"%s\"; nothing was removed", path, name);
 	else if (rc != 0)
-		cli_fail(cli, "call it as root, or as the user of payonced",
+		cli_fail(cli, "run it as root, or as the user of payonced",
 		    "%s cannot be written: %s", path, po_strerrno(rc));
 	fd_close(&dir);
 	mem_free(text);

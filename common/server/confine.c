@@ -114,7 +114,7 @@ service_confine_fetch(const struct conf *conf)
 	struct confine_paths	 paths = { .writable = { dir } };
 
 	if (dir == NULL || fd_mkdir_p(dir, 0750) != 0)
-		fatal("cannot make %s/artifacts", conf->state_dir);
+		fatal("cannot create %s/artifacts", conf->state_dir);
 	service_confine(conf, &paths, 0);
 	mem_free(dir);
 }

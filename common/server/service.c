@@ -65,7 +65,7 @@ service_drop(struct cli *cli, const struct conf *conf)
 	/* libpq refuses TLS if it cannot search $HOME for a certificate. */
 	(void)unsetenv("HOME");
 	if (priv_drop(conf->user) != 0) {
-		cli_fail(cli, "`payonce setup` makes it", "cannot become %s",
+		cli_fail(cli, "`payonce setup` creates it", "cannot become %s",
 		    conf->user);
 		return EXIT_CODE_FAILED;
 	}
@@ -194,7 +194,7 @@ service_bind(struct cli *cli, struct service *s)
 	if ((rc = getaddrinfo(bare, strrchr(s->listen, ':') + 1, &hints,
 	    &list)) != 0 || (fd = open_socket(list)) == -1)
 		cli_fail(cli, "let it listen on another address",
-		    "%s cannot be had: %s", s->listen, rc != 0 ?
+		    "cannot listen on %s: %s", s->listen, rc != 0 ?
 		    gai_strerror(rc) : strerror(errno));
 	if (rc == 0)
 		freeaddrinfo(list);

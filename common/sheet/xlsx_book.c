@@ -268,8 +268,8 @@ read_workbook(struct opening *o)
 	(void)strlcpy(path, found != NULL ? found : "xl/workbook.xml",
 	    sizeof(path));
 	if (!xlsx_has_part(b, path) || strcasestr(path, ".bin") != NULL)
-		(void)xlsx_fail(b, PO_EINVAL, "it is an archive, but no .xlsx "
-		    "workbook");
+		(void)xlsx_fail(b, PO_EINVAL, "it is an archive, but not an "
+		    ".xlsx workbook");
 	(void)strlcpy(o->dir, path, (size_t)(basename(path) - path) + 1);
 	(void)snprintf(rels, sizeof(rels), "%s_rels/%s.rels", o->dir,
 	    basename(path));

@@ -427,7 +427,7 @@ fetch_redirect(struct fetch *f)
 	    url_resolve(f->url, where, &url) < 0) {
 		http_call_done(&f->call);
 		return fetch_lost(f, f->url, where == NULL ?
-		    "redirect to nowhere" : "too many redirects");
+		    "redirect without a location" : "too many redirects");
 	}
 	http_call_done(&f->call);
 	event = fetch_url(f, url);
@@ -499,7 +499,7 @@ fetch_keep(struct fetch *f, const struct artifact_facts *facts,
 		artifact_facts_done(&copy);
 	}
 	if (rc < 0 && f->tries + 1 < FETCH_TRIES)
-		return fetch_later(f, "no memory to list it");
+		return fetch_later(f, "out of memory for the list");
 	if (rc < 0) {
 		log_warnx("task=%llu artifact %zu is on the disk and not in "
 		    "the list: %s", (unsigned long long)f->of.task, f->at,
@@ -530,11 +530,11 @@ fetch_lost(struct fetch *f, const char *url, const char *why)
 	if (rc == PO_ENOMEM)
 		return fetch_later(f, po_strerror(rc));
 	if (f->loss == NULL && (f->loss = mem_printf("artifact %zu cannot be "
-	    "had: %s%s%s", f->at, why, url != NULL ? ": " : "",
+	    "downloaded: %s%s%s", f->at, why, url != NULL ? ": " : "",
 	    url != NULL ? url : "")) == NULL)
 		return fetch_later(f, "out of memory");
-	log_warnx("task=%llu artifact %zu cannot be had: %s; its URL stays in "
-	    "the result", (unsigned long long)f->of.task, f->at, why);
+	log_warnx("task=%llu artifact %zu cannot be downloaded: %s; its URL "
+	    "stays in the result", (unsigned long long)f->of.task, f->at, why);
 	return fetch_keep(f, NULL, url, why);
 }
 

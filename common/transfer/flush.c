@@ -134,7 +134,7 @@ flush_on_ready(evutil_socket_t fd, short what, void *arg)
 	/* the kernel did not say: make the eventfd readable to ask again */
 	count = 1;
 	if (n == -1 && write(fd, &count, sizeof(count)) == -1)
-		log_warn("cannot ask again what is on the disk");
+		log_warn("cannot recheck the disk sync");
 }
 
 /*

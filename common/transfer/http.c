@@ -187,8 +187,8 @@ http_start(struct http *h, enum http_use use, struct request *request,
 		return PO_ENOMEM;
 	}
 	if (h->fault != NULL)
-		fatalx("libcurl has failed (%s): leaves, another worker goes "
-		    "on", h->fault);
+		fatalx("libcurl has failed (%s); exiting, another worker takes "
+		    "over", h->fault);
 	c->http = h;
 	c->use = use;
 	c->request = *request;
@@ -751,7 +751,7 @@ http_collect_body(char *data, size_t one, size_t count, void *arg)
 	c->fault = rc == PO_EIO ? errno : ENOMEM;
 	if (!http_pause(c))
 		return 0;
-	log_warnx("an answer that is paid for waits for room: %s",
+	log_warnx("a paid response is waiting for memory or disk space: %s",
 	    strerror(c->fault));
 	c->fault = 0;
 	return CURL_WRITEFUNC_PAUSE;
@@ -838,7 +838,7 @@ http_on_timer(CURLM *multi, long ms, void *arg)
 	if ((ms < 0 ? event_del(h->ev_timer) :
 	    event_add(h->ev_timer, &tv)) == 0)
 		return 0;
-	http_set_fault(h, "no memory for its timer");
+	http_set_fault(h, "out of memory for its timer");
 	return -1;
 }
 
@@ -908,8 +908,8 @@ http_break(struct http *h, const char *why)
 
 	http_set_fault(h, why);
 	if (c == NULL)
-		fatalx("libcurl has failed (%s): leaves, another worker goes "
-		    "on", h->fault);
+		fatalx("libcurl has failed (%s); exiting, another worker takes "
+		    "over", h->fault);
 	log_warnx("libcurl has failed: %s", h->fault);
 	c->code = CURLE_OUT_OF_MEMORY;
 	http_release(c);
@@ -951,7 +951,7 @@ http_end(struct http_call *c, CURLcode code)
 	if (c->fault != 0) {
 		c->code = CURLE_OUT_OF_MEMORY;
 		(void)snprintf(c->error, sizeof(c->error), "the "
-		    "answer cannot be kept: %s", strerror(c->fault));
+		    "response cannot be saved: %s", strerror(c->fault));
 	}
 	text_clean(c->error, strlen(c->error));
 	c->body.said = http_header(c, "Content-Type");

@@ -498,7 +498,7 @@ result_name_answer(struct body *body, struct poll_verdict *v)
 	buf_done(&b);
 	/* a person reads this, and goes on from the file */
 	if (rc == 0 && v->class != POLL_DONE) {
-		text = mem_printf("the whole answer is kept in %s%s%s",
+		text = mem_printf("the whole response is kept in %s%s%s",
 		    body->path, v->error != NULL ? ": " : "",
 		    v->error != NULL ? v->error : "");
 		if (text != NULL) {

@@ -19,8 +19,8 @@ groups:
         annotations:
           summary: "{{ $labels.kind }} is held ({{ $labels.reason }})"
           description: >-
-            None of its tasks is sent. `payonce status` says why: put that right (the key, the account, the
-            provider, the budget), then call `payonce release {{ $labels.kind }}`.
+            None of its tasks is sent. `payonce status` says why: fix that (the key, the account, the
+            provider, the budget), then run `payonce release {{ $labels.kind }}`.
 
       - alert: PayonceNoHost
         expr: payonce_hosts_alive == 0
@@ -36,16 +36,16 @@ groups:
         annotations:
           summary: "{{ $labels.host }} has been silent for {{ $value | humanizeDuration }}"
           description: >-
-            It did not say that it ends. Start payonced there again: its state_dir may have receipts and files
-            that nobody else has. Is it gone for good, `payonce waive {{ $labels.host }} --note WHY`.
+            It did not shut down cleanly. Start payonced there again: its state_dir may have receipts and files
+            that nobody else has. If it is gone for good, run `payonce waive {{ $labels.host }} --note WHY`.
 
       - alert: PayonceBudget
         expr: payonce_budget_used >= 0.8 * payonce_budget_limit
         annotations:
           summary: "Budget {{ $labels.budget }}{{ with $labels.customer }} of {{ . }}{{ end }}: {{ $value }} {{ $labels.currency }} are used"
           description: >-
-            That is 80 % or more. At its limit its tasks wait until the period turns. If they should not, raise
-            the budget in payonce.conf and call `payonce reload`.
+            That is 80 % or more. At its limit its tasks wait until the next period. If they should not, raise
+            the budget in payonce.conf and run `payonce reload`.
 
       - alert: PayonceStore
         expr: payonce_store_waiting > 0
@@ -54,7 +54,7 @@ groups:
           summary: "{{ $labels.kind }}: the store does not take the files of {{ $value }} tasks"
           description: >-
             They are paid for and on the disk, and hold up those behind them. `payonce status` has the store's
-            answer. Put its address, region or key right, then call `payonce reload`.
+            response. Correct its address, region or key, then run `payonce reload`.
 
       - alert: PayonceWaiting
         # a held kind has an alert of its own, and so has the store
@@ -63,8 +63,8 @@ groups:
         annotations:
           summary: "{{ $labels.kind }}: a task has waited for {{ $value | humanizeDuration }}"
           description: >-
-            `payonce status` says whether a living host serves this kind, and whether its provider asks for
-            patience. If neither is the matter, too few run at once: raise its concurrency in payonce.conf.
+            `payonce status` says whether a running host serves this kind, and whether its provider is rate
+            limiting. If neither is the cause, too few run at once: raise its concurrency in payonce.conf.
 
       - alert: PayonceUnseen
         expr: absent(payonce_hosts_alive)
@@ -72,5 +72,5 @@ groups:
         annotations:
           summary: "Nobody is watching payonce"
           description: >-
-            Prometheus has no numbers of it, so no other alert can come. Look at its target for payonce: does
+            Prometheus has no metrics from it, so no other alert can fire. Look at its target for payonce: does
             `payonce console` run, does its login work, does `payonce metrics` print something?

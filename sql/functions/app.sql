@@ -94,7 +94,7 @@ BEGIN
 		RAISE EXCEPTION 'payonce: input is nested more than 60 levels '
 		    'deep, counting the innermost value'
 		    USING ERRCODE = 'program_limit_exceeded',
-		    HINT = 'providers'' files read no deeper: put that part '
+		    HINT = 'provider files cannot read deeper: put that part '
 			'into a string, or elsewhere';
 	END IF;
 	IF btrim(add_task.model) = '' THEN
@@ -135,8 +135,8 @@ BEGIN
 		    USING ERRCODE = 'invalid_parameter_value';
 	END IF;
 	IF NOT isfinite(v_at) THEN
-		RAISE EXCEPTION 'payonce: run_at % is no time at which a task '
-		    'could run', v_at
+		RAISE EXCEPTION 'payonce: run_at % is not a time at which a '
+		    'task could run', v_at
 		    USING ERRCODE = 'invalid_parameter_value',
 		    HINT = 'leave it out to run at once; for "not yet", '
 			'enqueue later, or behind another task (after)';
@@ -160,7 +160,7 @@ BEGIN
 			    'not exist: %', v_missing
 			    USING ERRCODE = 'foreign_key_violation',
 			    HINT = 'enqueue those first and use the ids that '
-				'it returns; payonce list shows what there is';
+				'it returns; payonce list shows the tasks';
 		END IF;
 	END IF;
 
@@ -287,7 +287,7 @@ BEGIN
 		RAISE EXCEPTION 'payonce: there is no task %',
 		    coalesce(cancel.id::text, 'NULL')
 		    USING ERRCODE = 'no_data_found',
-		    HINT = 'payonce list shows what there is';
+		    HINT = 'payonce list shows the tasks';
 	END IF;
 	IF v.status IN ('SUCCEEDED', 'FAILED', 'CANCELED') THEN
 		RETURN 'ended';

@@ -166,11 +166,11 @@ DECLARE
 	v_waiters int := hashtext(payonce.reserved_detail(b, t.customer));
 BEGIN
 	v_why := CASE WHEN p_used IS NULL THEN format('%s limits %s, and this '
-	    'costs about %s %s; it goes on when a budget with the same `of` '
+	    'costs about %s %s; it continues when a budget with the same `of` '
 	    'has a limit in %4$s', v_why, b.currency, payonce.amount(p_cost),
 	    p_money)
 	ELSE format('%s: %s of %s %s are used, and this costs about %s; it '
-	    'goes on %s', v_why, payonce.amount(p_used),
+	    'continues %s', v_why, payonce.amount(p_used),
 	    payonce.amount(b.hard), b.currency, payonce.amount(p_cost), CASE
 	    WHEN isfinite(v_until) THEN 'at ' || to_char(v_until
 	    AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI "UTC"')

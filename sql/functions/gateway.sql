@@ -51,7 +51,7 @@ BEGIN
 		detail := format('kind %s is held (%s). Nothing was sent that '
 		    'costs money. ', p_kind, concat_ws(': ', reason, detail))
 		    || CASE WHEN payonce.is_probed(reason) THEN 'Retry.'
-		    ELSE 'Once the cause is mended: payonce release ' || p_kind
+		    ELSE 'Once the cause is fixed: payonce release ' || p_kind
 		    END;
 		reason := 'kind_held';
 	END IF;
@@ -151,8 +151,9 @@ BEGIN
 		  JOIN payonce.call c ON c.task_id = t.id
 		 WHERE t.dedupe_key = p_key;
 		IF v_print <> p_fingerprint THEN
-			RAISE EXCEPTION 'payonce: this Idempotency-Key stands '
-			    'for another request already (task %)', task_id
+			RAISE EXCEPTION 'payonce: this Idempotency-Key was '
+			    'already used for a different request (task %)',
+			    task_id
 			    USING ERRCODE = 'unique_violation';
 		END IF;
 	ELSE

@@ -382,8 +382,8 @@ BEGIN
 	    to_status, reason, detail, host)
 	SELECT t.id, a.attempt, t.status, CASE WHEN t.status
 	    = 'OUTCOME_UNKNOWN' THEN t.status ELSE 'RUNNING' END,
-	    'receipt_recollected', format('a receipt knows of a request of '
-	    'attempt %s; this database had forgotten it', a.attempt), p_host
+	    'receipt_recollected', format('a receipt records a request of '
+	    'attempt %s, which this database had lost', a.attempt), p_host
 	  FROM unnest(v_ids, v_attempts) AS a(id, attempt)
 	  JOIN payonce.generation_task t ON t.id = a.id
 	 WHERE t.attempt <= a.attempt;

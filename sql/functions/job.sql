@@ -131,7 +131,7 @@ BEGIN
 			    OR (p_is_paid AND NOT p_result ? 'has_literals'
 			    AND payonce.response_file(to_jsonb(v_text), p_parent)
 				IS NOT NULL) THEN
-				RETURN 'lies in a file; "as": "file" takes a '
+				RETURN 'is in a file; "as": "file" takes a '
 				    'file';
 			END IF;
 		ELSIF v_n IS NOT NULL AND p_is_expired THEN
@@ -406,12 +406,12 @@ BEGIN
 				'text, value or answer, not %s', r.ref->'as')
 			    WHEN r.form NOT IN ('answer', 'text', 'value')
 				AND r.ref - ARRAY['from', 'as', 'index'] <> '{}'
-			    THEN format('beside "from" and "as": "%s" only '
-				'"index" may stand', r.form)
+			    THEN format('only "index" is allowed beside "from" '
+				'and "as": "%s"', r.form)
 			    WHEN r.form IN ('answer', 'text', 'value')
 				AND r.ref - ARRAY['from', 'as', 'at'] <> '{}'
-			    THEN format('beside "from" and "as": "%s" only '
-				'"at" may stand', r.form)
+			    THEN format('only "at" is allowed beside "from" '
+				'and "as": "%s"', r.form)
 			    WHEN r.ref ? 'index' AND r.ref->>'index'
 				!~ '^[0-9]{1,4}$'
 			    THEN format('"index" must be the number of a file, '
@@ -457,7 +457,7 @@ BEGIN
 	IF v_fault IS NOT NULL THEN
 		RAISE EXCEPTION 'payonce: step %: %', p_name, v_fault
 		    USING ERRCODE = 'invalid_parameter_value',
-		    HINT = coalesce(v_hint, 'payonce(1), JOBS, has the words');
+		    HINT = coalesce(v_hint, 'see JOBS in payonce(1)');
 	END IF;
 	RETURN v_names;
 END $$;

@@ -62,7 +62,7 @@ BEGIN
 	END IF;
 	-- NaN is above all numbers
 	IF NOT (resolve.cost >= 0 AND resolve.cost < 'Infinity') THEN
-		RAISE EXCEPTION 'payonce: cost % is no amount of money',
+		RAISE EXCEPTION 'payonce: cost % is not an amount of money',
 		    resolve.cost USING ERRCODE = 'invalid_parameter_value';
 	END IF;
 	IF jsonb_typeof(resolve.result) <> 'object' OR jsonb_path_exists(
@@ -109,8 +109,8 @@ BEGIN
 	END IF;
 	IF v_to = 'PENDING' AND payonce.is_barred(v, payonce.barrier_floor()) THEN
 		RAISE EXCEPTION 'payonce: task % may be older than this history of '
-		    'the database, and a host may know of a request that it '
-		    'has forgotten: wait for the hosts that payonce status '
+		    'the database, and a host may know of a request that the '
+		    'database has lost: wait for the hosts that payonce status '
 		    'names, or waive them', v.id
 		    USING ERRCODE = 'object_not_in_prerequisite_state';
 	END IF;
@@ -120,14 +120,14 @@ BEGIN
 		    'running: wait % seconds before a requeue', v.id,
 		    ceil(extract(epoch FROM v.send_until - v_now))::int
 		    USING ERRCODE = 'object_not_in_prerequisite_state',
-		    HINT = 'its answer may come with an id; --force (in SQL: '
-			'force => true) gives that up, and may pay twice';
+		    HINT = 'its response may arrive with an id; --force (in '
+			'SQL: force => true) gives that up, and may pay twice';
 	END IF;
 	IF v_to = 'PENDING' AND num_nonnulls(v.remote_request_id, v.result) = 0
 	    AND payonce.silent_sender(v.id, v.attempt) IS NOT NULL
 	    AND NOT coalesce(resolve.force, false) THEN
 		RAISE EXCEPTION 'payonce: host % has sent task % and is '
-		    'silent; its receipt may have the answer',
+		    'silent; its receipt may have the response',
 		    payonce.silent_sender(v.id, v.attempt), v.id
 		    USING ERRCODE = 'object_not_in_prerequisite_state',
 		    HINT = 'start payonced there; if that host is gone for '
@@ -163,9 +163,9 @@ BEGIN
 			    'of % already', v_other, quote_literal(
 			    v_request_id), v.provider
 			    USING ERRCODE = 'object_not_in_prerequisite_state',
-			    HINT = 'look again which request is that of this '
-				'task; --force (in SQL: force => true) gives '
-				'both the same';
+			    HINT = 'check which request belongs to this task; '
+				'--force (in SQL: force => true) gives both '
+				'the same';
 		END IF;
 	END IF;
 	IF v_to = 'SUCCEEDED' AND resolve.result IS NULL

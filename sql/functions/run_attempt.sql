@@ -76,9 +76,9 @@ BEGIN
 		DELETE FROM payonce.run_address r
 		 WHERE r.job_id = p_job AND r.account = p_account;
 	ELSIF p_choice IS NULL THEN
-		RAISE 'this run has answers from % at %, but that account is now '
-		    'at %. Nothing was sent. Give `payonce run` --new-address '
-		    'replay or --new-address buy, or PUT '
+		RAISE 'this run has responses from % at %, but that account is '
+		    'now at %. Nothing was sent. Give `payonce run` '
+		    '--new-address replay or --new-address buy, or PUT '
 		    '/run/NAME/ATTEMPT?new_address=replay or buy.', p_account,
 		    v_old.address, p_address USING ERRCODE = 'PO421';
 	END IF;
@@ -149,7 +149,8 @@ BEGIN
 	 WHERE u.id = v_id AND u.job_id = p_job FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RAISE '%', CASE p_which WHEN 'last'
-		    THEN 'this run has received no answer that could be given up'
+		    THEN 'this run has received no response that could be '
+		        'discarded'
 		    ELSE format('this run has no task %s', p_which) END
 		    USING ERRCODE = 'invalid_parameter_value';
 	ELSIF t.finished_at IS NULL THEN

@@ -60,14 +60,14 @@ BEGIN
 		(CASE WHEN pg_is_in_recovery() THEN 'the server is a standby: '
 		    'connect to the primary' END),
 		(CASE WHEN current_setting('server_encoding') <> 'UTF8' THEN
-		    format('the database is encoded in %s and cannot hold all '
-		    'that providers answer: use one that was made with '
-		    'ENCODING UTF8 (and TEMPLATE template0)',
+		    format('the database is encoded in %s and cannot store '
+		    'every response: use one that was created with ENCODING '
+		    'UTF8 (and TEMPLATE template0)',
 		    current_setting('server_encoding')) END),
 		(CASE WHEN current_setting('fsync') <> 'on'
 		    AND NOT p_durable_storage THEN
-		    'fsync is off: a crash of the server may forget a mark; '
-		    'set fsync = on in postgresql.conf and reload' || v_or END),
+		    'fsync is off: a crash of the server may lose a mark; set '
+		    'fsync = on in postgresql.conf and reload' || v_or END),
 		(CASE WHEN current_setting('full_page_writes') <> 'on'
 		    AND NOT p_durable_storage THEN
 		    'full_page_writes is off: a crash of the server may '

@@ -51,7 +51,7 @@ BEGIN
 			  AND e.reason = 'request_id_shared');
 	END LOOP;
 	IF v_count > 0 THEN
-		RAISE WARNING 'payonce: %: see there whether that was one '
+		RAISE WARNING 'payonce: %: check there whether that was one '
 		    'request or two, and whose result it is (payonce show)',
 		    v_first || CASE WHEN v_count > 2 THEN ', and so have '
 			'others' ELSE '' END;

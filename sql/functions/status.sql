@@ -23,35 +23,36 @@ SELECT t.id, t.kind, t.provider, t.model, t.attempt, t.reason, t.detail,
 	'%1$s succeeded. To read it and fetch its files again: payonce resolve '
 	'%1$s adopt.', t.id)
     WHEN t.reason = 'nothing_to_poll' THEN format('The provider cannot be '
-	'asked for request %2$s by its id. If it has the result, bring it: '
+	'asked for request %2$s by its id. If it has the result, supply it: '
 	'payonce resolve %1$s succeeded --result JSON. Failed there: payonce '
 	'resolve %1$s failed.', t.id, t.remote_request_id)
     WHEN t.reason = 'poll_deadline' THEN format('The provider accepted this '
 	'as request %2$s and was not done in time. Look it up there. Still '
-	'running or done: payonce resolve %1$s adopt (polling goes on). '
-	'Failed there: payonce resolve %1$s failed.', t.id,
+	'running or done: payonce resolve %1$s adopt (polling resumes). Failed '
+	'there: payonce resolve %1$s failed.', t.id,
 	t.remote_request_id)
     WHEN t.remote_request_id IS NOT NULL THEN format('The provider accepted '
 	'this as request %2$s, but its end could not be read (%3$s). Look it '
 	'up there. Done or running: payonce resolve %1$s adopt. Failed: '
 	'payonce resolve %1$s failed.', t.id, t.remote_request_id, t.reason)
-    WHEN t.reason = 'accepted_without_id' THEN format('The provider said yes '
-	'at %2$s, but gave no readable request id; it will most likely '
+    WHEN t.reason = 'accepted_without_id' THEN format('The provider accepted '
+	'it at %2$s, but gave no readable request id; it will most likely '
 	'charge. Find the request in its dashboard or in the receipt, then: '
 	'payonce resolve %1$s adopt --request-id ID.', t.id,
 	to_char(t.submit_started_at AT TIME ZONE 'UTC',
 	'YYYY-MM-DD HH24:MI:SS "UTC"'))
     WHEN s.host IS NOT NULL THEN format('Host %2$s may have sent the request '
-	'and is silent. Its receipt may have the answer: start payonced there. '
-	'If it is gone for good, look in the provider''s dashboard, and then: '
-	'payonce resolve %1$s adopt --request-id ID, or requeue --force.', t.id,
+	'and is silent. Its receipt may have the response: start payonced '
+	'there. If it is gone for good, look in the provider''s dashboard, and '
+	'then: payonce resolve %1$s adopt --request-id ID, or requeue --force.',
+	t.id,
 	s.host)
     ELSE format('The request may have been sent at %2$s (%3$s). Look in the '
 	'provider''s dashboard for a request from that second%4$s. Found: '
 	'payonce resolve %1$s adopt --request-id ID, where it can be asked by '
-	'an id; else succeeded --result JSON. Surely not there: '
-	'payonce resolve %1$s requeue (a new, second attempt). If you cannot '
-	'tell, requeue may pay twice.', t.id,
+	'an id; else succeeded --result JSON. Certainly not there: payonce '
+	'resolve %1$s requeue (a new, second attempt). If you are unsure, '
+	'requeue may pay twice.', t.id,
 	to_char(t.submit_started_at AT TIME ZONE 'UTC',
 	'YYYY-MM-DD HH24:MI:SS "UTC"'), t.reason,
 	-- where the row knows that the provider was told it
@@ -172,11 +173,11 @@ SELECT coalesce(c.kind, h.kind) AS kind, coalesce(c.waiting, 0) AS waiting,
 CREATE OR REPLACE VIEW payonce.files_awaited AS
 SELECT s.files_host AS owner, s.kind, s.tasks, CASE
     WHEN strpos(s.files_host, ' and ') > 0 THEN format('no host has all of '
-	'them: copy them to one host, into the same folder as now, and give '
+	'them: copy them to one host, into the same directory as now, and give '
 	'up the others: payonce waive %s --force --note WHY',
 	split_part(s.files_host, ' and ', 1))
     ELSE format('start payonced there, with a kind %s; if the host is gone for '
-	'good, or its files were copied to the same folder on another: '
+	'good, or its files were copied to the same directory on another: '
 	'payonce waive %s --note WHY', s.kind, s.files_host)
     END AS advice
   FROM (SELECT w.files_host, w.kind, count(*) AS tasks FROM (

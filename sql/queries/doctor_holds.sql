@@ -4,13 +4,14 @@ SELECT kind || ' is held since ' || to_char(since, 'YYYY-MM-DD HH24:MI TZ')
     || ' (' || reason || ')' || coalesce(': ' || detail, '') AS text,
     CASE reason
     WHEN 'account' THEN
-    'put the key or the account right; it then resumes by itself, or at once: '
+    'fix the key or the account; it then resumes by itself, or at once: '
     WHEN 'breaker' THEN CASE
     WHEN @HOLD_NEEDS_RELEASE(h)@ THEN
-    'see that the provider is well again, then: '
+    'check that the provider has recovered, then: '
     ELSE 'it resumes by itself when the provider responds; sooner: ' END
     WHEN 'budget' THEN
-    'it goes on by itself; sooner: raise the limit in payonce.conf and reload payonced'
+    'it resumes by itself; sooner: raise the limit in payonce.conf and reload '
+    'payonced'
     ELSE '' END || CASE reason WHEN 'budget' THEN ''
     ELSE 'payonce release ' || kind END AS next
 FROM payonce.kind_hold h

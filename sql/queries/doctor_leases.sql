@@ -3,7 +3,8 @@ SELECT count(*) || ' of kind ' || kind || ': ' || CASE
     WHEN count(*) = 1 THEN 'its lease'
     ELSE 'their leases' END || ' ran out more than ' || $1 ||
     ' s ago and nobody took over (task ' || min(id) || ')' AS text,
-    'see that a host serves the kind, and read its log: a worker that outlived its payonced may still hold a receipt'
+    'check that a host serves the kind, and read its log: a worker that '
+    'outlived its payonced may still hold a receipt'
     AS next
 FROM (
     SELECT task_id AS id, expires_at

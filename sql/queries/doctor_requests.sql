@@ -3,7 +3,8 @@ SELECT 'tasks ' || array_to_string(ids[1:5], ', ') || CASE
     WHEN cardinality(ids) > 5 THEN ', ...'
     ELSE '' END || ' have one request id of ' || provider || ', ' || request
     AS text,
-    'see there whether that was one request or two (payonce counts each), and whose input the result fits: payonce show '
+    'check there whether that was one request or two (payonce counts each), '
+    'and whose input the result fits: payonce show '
     || ids[1] AS next
 FROM (
     SELECT t.provider, t.remote_request_id AS request,

@@ -23,7 +23,8 @@ SELECT *, bool_or(rank = 0) OVER () AS is_held
 		WHERE @HOST_IS_ALIVE@ AND kinds ? k.kind)
 	UNION ALL
 	SELECT 3, count(*), 'the failover barrier',
-	       'the database has failed over, and hosts replay their receipts; see payonce status'
+	       'the database has failed over, and hosts are applying their '
+	       'receipts; see payonce status'
 	  FROM (SELECT * FROM payonce.incarnation ORDER BY n DESC LIMIT 1) i
 	  JOIN payonce.generation_task g ON i.lifted_at IS NULL AND g.job_id = $1
 	   AND g.status = 'PENDING' AND payonce.is_barred(g, i.max_task_id)

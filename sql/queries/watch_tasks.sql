@@ -12,7 +12,7 @@ SELECT id, kind, step, status::text AS status, reason, detail, progress,
          WHERE h.kind = t.kind), CASE
         WHEN NOT EXISTS
         (SELECT FROM payonce.host WHERE @HOST_IS_ALIVE@ AND kinds ? t.kind)
-        THEN 'no living host serves its kind' END) END AS waits,
+        THEN 'no running host serves its kind' END) END AS waits,
     (SELECT j.name FROM payonce.job_task j WHERE j.task_id = t.id)
 FROM payonce.generation_task t
 WHERE CASE WHEN $1::bigint[] IS NOT NULL THEN id = ANY($1)

@@ -233,7 +233,8 @@ conn_read(struct db_conn *c)
 		if (c->res == NULL ||
 		    PQtransactionStatus(c->pg) != PQTRANS_IDLE) {
 			conn_lose(c, *PQerrorMessage(c->pg) != '\0' ?
-			    PQerrorMessage(c->pg) : "an answer is missing");
+			    PQerrorMessage(c->pg) : "a query result is "
+			    "missing");
 			return;
 		}
 		res = c->res;
@@ -293,7 +294,7 @@ conn_lose(struct db_conn *c, const char *why)
 
 	join_lines(text, sizeof(text), why);
 	if (c->backoff_ms == BACKOFF_MIN_MS || c->state != CONN_CONNECTING)
-		log_warnx("database=%d connection lost, connects again: %s",
+		log_warnx("database=%d connection lost, reconnecting: %s",
 		    c->index, text);
 	else
 		log_debug("database=%d: %s", c->index, text);

@@ -134,7 +134,7 @@ db_check(struct db *db)
 		if (c->state != CONN_BUSY || !mono_is_before(c->deadline, now))
 			continue;
 		conn_cancel(c);
-		conn_lose(c, "no answer in time");
+		conn_lose(c, "no reply in time");
 	}
 }
 
@@ -237,8 +237,9 @@ batch_answered(struct db_conn *c, PGresult *res)
 		return;
 	case DB_REFUSED:
 		if (c->batch.count > 1) {
-			log_debug("database: a batch of %zu refused, one by "
-			    "one: %s", c->batch.count,
+			log_debug("database: a group of %zu writes was "
+			    "refused, retrying them one by one: %s",
+			    c->batch.count,
 			    PQresultErrorMessage(res));
 			db_split(&db->queues, &c->batch);
 			return;
@@ -254,9 +255,9 @@ batch_answered(struct db_conn *c, PGresult *res)
 		break;
 	}
 	log_warnx("database cannot write now (%s of task=%lld, and %zu more), "
-	    "tries again: %s", db_op_name(first->op), (long long)first->id,
+	    "retrying: %s", db_op_name(first->op), (long long)first->id,
 	    c->batch.count - 1, res != NULL ? PQresultErrorMessage(res) :
-	    "no answer");
+	    "no reply");
 	db_later(&db->queues, &c->batch, mono_now());
 }
 
@@ -284,7 +285,7 @@ static void
 listener_answered(struct db_conn *c, PGresult *res)
 {
 	if (db_classify(res) != DB_OK) {
-		log_warnx("database: cannot LISTEN, polls instead: %s",
+		log_warnx("database: cannot LISTEN, polling instead: %s",
 		    PQresultErrorMessage(res));
 		return;
 	}
@@ -416,7 +417,7 @@ db_send_all(struct db *db)
 	/* the turn after it sends; the tick would be the second best */
 	if (is_held && !evtimer_pending(db->ev_gather, NULL) &&
 	    event_add(db->ev_gather, &tv) != 0)
-		log_warnx("no memory for a timer of the database");
+		log_warnx("out of memory for a timer of the database");
 }
 
 /*
@@ -479,7 +480,7 @@ send_batch(struct db_conn *c, enum db_lane lane)
 	db_take(&db->queues, lane, &c->batch);
 	db_op_build(super, &c->batch, &c->statement);
 	if (c->statement.err != 0) {
-		log_warnx("database: no memory for a batch of %zu writes",
+		log_warnx("database: out of memory for a group of %zu writes",
 		    c->batch.count);
 		db_call_clear(&c->statement);
 		db_later(&db->queues, &c->batch, mono_now());

@@ -195,7 +195,8 @@ claim_run(struct super *super)
 	super->claims.asked_at = mono_now();
 	if (db_call_send(super->db, &c, on_claimed,
 	    (void *)(uintptr_t)is_late) != 0) {
-		log_warnx("no memory to claim, tries again at the tick");
+		log_warnx("out of memory for a claim; retrying at the next "
+		    "tick");
 		return;
 	}
 	super->claims.is_asking = true;
@@ -488,7 +489,7 @@ claim_read_row(struct super *super, PGresult *res, int row, struct task **ret)
 		log_info("task=%lld claimed again while its former lease is "
 		    "being settled", (long long)id);
 	else
-		log_warnx("task=%lld claimed but not taken, tries again in a "
+		log_warnx("task=%lld claimed but not started, retrying after a "
 		    "lease: %s%s%s",
 		    (long long)id, po_strerror(err),
 		    r.column != NULL ? " in " : "",

@@ -204,7 +204,7 @@ renew_run(struct super *super)
 	super->is_renewing = true;
 	return;
 later:
-	log_warnx("no memory to renew leases, tries again");
+	log_warnx("out of memory for the lease renewal; retrying");
 	super->next_renew = mono_add_ms(now, SUPER_TICK_MS);
 	renewal_free(r);
 }

@@ -71,9 +71,9 @@ child_flush(struct child *c)
 		return;
 	case PO_EAGAIN:
 		if (chan_pending(c->chan) > OUT_MAX)
-			child_kill(c, "it does not read");
+			child_kill(c, "it does not read its channel");
 		else if (event_add(c->ev_write, NULL) != 0)
-			child_kill(c, "no memory for its channel");
+			child_kill(c, "out of memory for its channel");
 		return;
 	case PO_EOF:
 		/* It closed; SIGCHLD or end-of-file says the rest. */
@@ -112,7 +112,8 @@ child_frame(struct child *c, const struct frame *f)
 		err = c->on_frame(c, f);
 	if (err == 0)
 		return 0;
-	log_warnx("worker=%s broke the rules of %s while %s: %s", c->name,
+	log_warnx("worker=%s violated the protocol with %s while %s: %s",
+	    c->name,
 	    msg_name(f->type), child_state_name(c->state),
 	    po_strerror(err));
 	return err;
@@ -164,7 +165,7 @@ child_on_event(evutil_socket_t fd, short what, void *arg)
 	}
 	if (err != 0) {
 		c->is_refused = true;
-		child_kill(c, "it sent nonsense");
+		child_kill(c, "it sent an invalid message");
 		return;
 	}
 	if (got == PO_EIO || got == PO_ENOMEM)

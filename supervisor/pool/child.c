@@ -125,7 +125,7 @@ child_act(struct child *c, enum cstate from)
 		if (msg_pack_drain(chan_out(c->chan), &m) == 0)
 			child_dirty(c);
 		else
-			child_kill(c, "no memory to drain it");
+			child_kill(c, "out of memory while draining it");
 		return;
 	case CS_DYING:
 		/* Repeated kills do no harm, and pid is ours until reaped. */
@@ -216,7 +216,7 @@ child_check_all(struct super *super)
 		switch (c->state) {
 		case CS_STARTING:
 			if (mono_diff_ms(now, c->since) > hello_ms)
-				child_kill(c, "it did not get ready");
+				child_kill(c, "it did not become ready");
 			break;
 		case CS_IDLE:
 			if (quiet_ms > lease_ms)

@@ -55,7 +55,8 @@ on_worker(evutil_socket_t sock, short what, void *arg)
 		(void)child_attach(c, pid, fd, f->on_frame);
 	}
 	if (err != PO_EAGAIN) {
-		log_info("kind=%s lost its fork server, starts workers by exec",
+		log_info("kind=%s lost its fork server; starting workers with "
+		    "exec",
 		    p->kind->name);
 		forkserver_stop(p);
 	}

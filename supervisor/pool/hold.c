@@ -116,8 +116,8 @@ on_held(struct super *super, enum db_outcome outcome, PGresult *res, void *arg)
 	(void)res;	/* void function */
 	k->is_holding = false;
 	if (outcome != DB_OK)
-		log_warnx("kind=%s could not be held, the next such answer "
-		    "tries again", k->name);
+		log_warnx("kind=%s could not be held, retrying at the next "
+		    "such response", k->name);
 }
 
 void
@@ -144,8 +144,8 @@ hold_kind_set(struct super *super, struct kind *k, const char *reason,
 	db_call_add_text(c, reason);
 	db_call_add_text(c, detail);
 	if (db_call_send(super->db, &c, on_held, k) != 0) {
-		log_warnx("kind=%s: no memory to hold it, the next such answer "
-		    "tries again", k->name);
+		log_warnx("kind=%s: out of memory for the hold, retrying at "
+		    "the next such response", k->name);
 		return;
 	}
 	k->is_holding = true;
@@ -165,7 +165,7 @@ hold_kind_note(struct super *super, struct kind *k, enum brake_note what,
 	else if (!was_paused && brake_is_paused(&k->brake, mono_now()))
 		log_warnx("kind=%s pauses %lld ms: %s", k->name,
 		    (long long)*ret_delay_ms,
-		    detail != NULL ? detail : "the provider asks for it");
+		    detail != NULL ? detail : "the provider's rate limit");
 	if (what == BRAKE_THROTTLED || what == BRAKE_UNSENT)
 		pause_tell(super, k, what == BRAKE_THROTTLED ? "throttled" :
 		    "unreached", detail);
@@ -240,8 +240,8 @@ hold_kind_release_account(struct super *super)
 
 	db_call_add_text(c, super->host);
 	if (db_call_send(super->db, &c, on_released, NULL) != 0)
-		log_warnx("no memory to release kinds; payonce release does "
-		    "the same");
+		log_warnx("out of memory while releasing kinds; payonce "
+		    "release does the same");
 }
 
 static void
@@ -315,7 +315,7 @@ hold_model_pause(struct super *super, struct kind *k, struct limit *l,
 		log_warnx("kind=%s pauses %lld ms%s%s: %s", k->name,
 		    (long long)*ret_delay_ms, l->model[0] != '\0' ?
 		    " for model " : "", l->model,
-		    detail != NULL ? detail : "the provider asks for it");
+		    detail != NULL ? detail : "the provider's rate limit");
 	if (mono_diff_ms(l->brake.paused_until, until) >= TELL_MS)
 		tell_model(super, k, l);
 }

@@ -31,7 +31,7 @@ sent(struct child *c, int err, unsigned int type)
 		child_dirty(c);
 		return;
 	}
-	log_warnx("worker=%s cannot be told %s: %s", c->name, msg_name(type),
+	log_warnx("worker=%s cannot be sent %s: %s", c->name, msg_name(type),
 	    po_strerror(err));
 	child_kill(c, "a message was lost");
 }

@@ -177,7 +177,7 @@ child_attach(struct child *c, pid_t pid, int fd,
 	c->on_frame = fn;
 	c->super->stats.spawned++;
 	if (err != 0) {
-		child_kill(c, "no memory for its channel");
+		child_kill(c, "out of memory for its channel");
 		return err;
 	}
 	log_debug("worker=%s pid=%ld started", c->name, (long)pid);
@@ -224,7 +224,7 @@ spawn_worker(struct pool *p, bool is_check,
 		goto out;
 	if (fd_pair(fds) != 0) {
 		err = PO_EIO;
-		log_warn("cannot make a socket pair for a worker");
+		log_warn("cannot create a socket pair for a worker");
 		goto out;
 	}
 	err = child_new(p, &c);

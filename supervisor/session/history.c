@@ -66,13 +66,14 @@ history_load(struct super *super)
 	int err = 0;
 
 	if (path == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	err = fd_read_file(path, FILE_MAX, &text, NULL);
 	if (err == PO_EIO && errno != ENOENT)
 		fatal("cannot read %s", path);
 	if (err != PO_EIO && (err != 0 || history_parse(super, text) != 0))
-		log_warnx("%s is damaged and is written anew; whether the "
-		    "database went back since the last run cannot be told",
+		log_warnx("%s is damaged and will be rewritten; cannot "
+		    "determine whether the database has lost commits since the "
+		    "last start",
 		    path);
 	history_note_time(super);
 	mem_free(text);
@@ -112,7 +113,7 @@ history_parse(struct super *super, char *text)
 		h->beacon = NO_BEACON;
 	h->known = mem_strdup(text);
 	if (h->known == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	return 0;
 }
 
@@ -143,8 +144,8 @@ history_save(struct super *super)
 	}
 	/* told once: the file has an older number, which is never wrong */
 	if (!h->is_unsaved)
-		log_warn("cannot write %s/" FILE_NAME ", tries again with "
-		    "each number", super->conf->state_dir);
+		log_warn("cannot write %s/" FILE_NAME ", retrying at each "
+		    "update", super->conf->state_dir);
 	h->is_unsaved = true;
 }
 
@@ -230,7 +231,7 @@ history_on_entered(struct super *super, enum db_outcome outcome,
 	if (outcome == DB_OK && PQntuples(res) == 1) {
 		err = history_take(super, res);
 		if (err != 0)
-			log_warnx("cannot enter the database: %s",
+			log_warnx("cannot register with the database: %s",
 			    po_strerrno(err));
 	}
 	if (err != 0) {
@@ -263,7 +264,7 @@ history_take(struct super *super, PGresult *res)
 	if (PQgetvalue(res, 0, IS_TOO_OLD)[0] == 't')
 		log_warnx("the copy is older than the receipts that are kept "
 		    "(receipt_retention): nobody knows what was paid in "
-		    "between, so tasks up to %lld wait until a person says "
+		    "between, so tasks up to %lld wait until an operator runs "
 		    "payonce waive removed-receipts", (long long)max);
 	if (h->incarnation != NULL && strcmp(h->incarnation, id) == 0) {
 		mem_free(copy);
@@ -286,8 +287,9 @@ history_explain(struct super *super, bool is_new, const char *why)
 
 	if (!is_new && !h->is_told && h->known != NULL &&
 	    strcmp(h->known, h->incarnation) != 0)
-		log_warnx("another host has noted that the database may have "
-		    "forgotten (%s): applies all receipts before it claims",
+		log_warnx("another host has detected that the database may "
+		    "have lost commits (%s): applying all receipts before "
+		    "claiming",
 		    why);
 	else if (!is_new)
 		return;
@@ -296,13 +298,11 @@ history_explain(struct super *super, bool is_new, const char *why)
 		    h->incarnation);
 	else if (strcmp(why, "timeline") == 0 ||
 	    strcmp(why, "system") == 0 || strcmp(why, "restored") == 0)
-		log_warnx("the database is another one (%s) and may have "
-		    "forgotten what was paid: applies all receipts before it "
-		    "claims", why);
+		log_warnx("the database has changed (%s) and may have lost "
+		    "commits: applying all receipts before claiming", why);
 	else
-		log_warnx("the database went back (a restored copy?) and has "
-		    "forgotten what this host was told: applies all receipts "
-		    "before it claims");
+		log_warnx("the database has lost commits that this host saw (a "
+		    "restored copy?): applying all receipts before claiming");
 }
 
 /* Receipts of which age may know what the database has forgotten. */

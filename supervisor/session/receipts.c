@@ -274,7 +274,7 @@ file_receipts(struct receipts *r, PGresult *res)
 			super->history.is_behind = true;
 		if (err != 0 && err != PO_ENOENT)
 			log_warnx("task=%lld.%lld: its receipt cannot be "
-			    "filed: %s", (long long)task, (long long)attempt,
+			    "archived: %s", (long long)task, (long long)attempt,
 			    po_strerrno(err));
 	}
 }
@@ -311,10 +311,10 @@ can_split(struct receipts *r)
 	if (r->count == 1 && is_refused(r, r->task, r->attempt))
 		return false;
 	if (r->count == 1) {
-		log_warnx("task=%lld.%d: the database refuses what its receipt "
-		    "says (error %s): it stays in %s/receipts/open and is told "
-		    "again at the next start; mend what refuses it, a trigger "
-		    "or a constraint of yours, or read it and resolve the task",
+		log_warnx("task=%lld.%d: the database rejected its receipt "
+		    "(error %s): it stays in %s/receipts/open and is applied "
+		    "again at the next start; fix the trigger or constraint "
+		    "that rejects it, or read it and resolve the task",
 		    (long long)r->task, r->attempt,
 		    db_sqlstate(r->super->db), r->super->conf->state_dir);
 		r->refused_task = r->task;
@@ -392,7 +392,7 @@ receipts_apply(struct super *super, int64_t since,
 
 	h->has_news = false;
 	if (r == NULL) {
-		log_warnx("no memory for receipts, tries again");
+		log_warnx("out of memory for receipts; retrying");
 		fn(super, false, 0);
 		return;
 	}
@@ -503,7 +503,7 @@ receipts_orphan(struct receipts *r, int64_t task, int attempt)
 		return;
 	log_warnx("task=%lld.%d: the database does not know this task; its "
 	    "receipt %s %s/receipts/orphaned and may name a paid request: "
-	    "look what it says, settle that, then remove the file",
+	    "read it, settle that request, then remove the file",
 	    (long long)task, attempt, err == 0 ? "is kept in" :
 	    "cannot be kept in", r->super->conf->state_dir);
 }
@@ -538,8 +538,8 @@ report_aside(struct super *super, const char *name, const char *what,
 		    super->conf->state_dir, po_strerrno(err));
 	if (d.count > 0 && d.count != *told)
 		log_warnx("%zu %s receipt%s set aside%s, the first is %s: "
-		    "each may name a paid request; look what it says of its "
-		    "task, settle that, then remove the file", d.count, name,
+		    "each may name a paid request; read it, settle its task, "
+		    "then remove the file", d.count, name,
 		    d.count == 1 ? " was" : "s were", what, d.first);
 	*told = d.count;
 	mem_free(d.first);

@@ -48,8 +48,8 @@ rules_tell(struct super *super)
 
 	rules_add(super, c);
 	if (db_call_send(super->db, &c, on_told, NULL) != 0)
-		log_warnx("the database was not told of new budgets and "
-		    "prices; reload again");
+		log_warnx("the new budgets and prices did not reach the "
+		    "database; reload again");
 }
 
 static void

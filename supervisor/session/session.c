@@ -146,8 +146,8 @@ session_on_settings(struct super *super, enum db_outcome outcome,
 	    INT64_MAX, &timeline) != 0 || num_parse_i64(PQgetvalue(res, 0, 2),
 	    0, INT32_MAX, &version) != 0 || num_parse_i64(PQgetvalue(res, 0,
 	    3), 0, INT32_MAX, &serves_from) != 0) {
-		session_refuse(super, "the database describes itself in no "
-		    "known way; run \"payonce migrate\"");
+		session_refuse(super, "the database's schema is not "
+		    "recognized; run \"payonce migrate\"");
 		return;
 	}
 	if (version < known || known < serves_from) {
@@ -159,7 +159,7 @@ session_on_settings(struct super *super, enum db_outcome outcome,
 		return;
 	}
 	if (s->refusal != NULL)
-		log_info("the database is in order again");
+		log_info("the database is usable again");
 	mem_free(s->refusal);
 	s->refusal = NULL;
 	if (session_note_server(super, PQgetvalue(res, 0, 0), timeline) == 0)
@@ -204,12 +204,12 @@ session_refuse(struct super *super, const char *what)
 	struct mono now = mono_now();
 
 	if (s->system_id == NULL)
-		fatalx("refuses to start: %s", what);
+		fatalx("refusing to start: %s", what);
 	session_retry(super);
 	if (s->refusal != NULL && strcmp(s->refusal, what) == 0 &&
 	    mono_diff_ms(now, s->refused_at) < REFUSED_MS)
 		return;
-	log_warnx("claims nothing: %s", what);
+	log_warnx("not claiming tasks: %s", what);
 	mem_free(s->refusal);
 	s->refusal = mem_strdup(what);	/* NULL: told once more */
 	s->refused_at = now;

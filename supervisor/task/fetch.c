@@ -52,7 +52,7 @@ replace_path(char **json, struct jtext from, const char *to)
 		done = at;
 	}
 	if (rc != 0 || buf_puts(&out, done) != 0)
-		fatalx("no memory for a task's input");
+		fatalx("out of memory for a task's input");
 	mem_free(*json);
 	*json = buf_steal(&out, NULL);
 	buf_done(&quoted);
@@ -109,7 +109,7 @@ add_fetch(struct task *t)
 
 	if (f == NULL ||
 	    (t->body != NULL && (f->body = mem_strdup(t->body)) == NULL))
-		fatalx("no memory for a fetch");
+		fatalx("out of memory for a fetch");
 	t->is_fetched = true;
 	f->task = t->id;
 	f->token = t->token;
@@ -131,7 +131,7 @@ fetch_body(struct super *super, struct task *t)
 	t->body = mem_printf("%s/" BODIES_DIR "/" BODIES_OF_TASKS "%lld.%lld",
 	    dir, (long long)t->id, (long long)t->token);
 	if (from == NULL || t->body == NULL)
-		fatalx("no memory for a fetch");
+		fatalx("out of memory for a fetch");
 	is_here = strchr(t->body_name, '/') == NULL && link(from, t->body) == 0;
 	mem_free(from);
 	if (!is_here)

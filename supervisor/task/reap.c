@@ -29,7 +29,7 @@ exit_words(int code)
 	case EXIT_CODE_FATAL:
 		return "its environment is wrong, see its own lines";
 	case EXIT_CODE_PROTO:
-		return "it did not understand us";
+		return "it received an invalid message";
 	case EXIT_CODE_ORPHAN:
 		return "it lost its supervisor";
 	case EXIT_CODE_CONFIG:

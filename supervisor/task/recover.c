@@ -50,7 +50,8 @@ decide_by_row(struct super *super, struct task *t)
 	case RECOVERY_NONE:
 	case RECOVERY_MAX:
 	default:
-		log_warnx("task=%lld claimed as %s, looks again in a lease",
+		log_warnx("task=%lld claimed as %s; checking again after a "
+		    "lease",
 		    (long long)t->id, task_status_name(t->row.status));
 		ev = TE_LEASE_LOST;
 		break;
@@ -135,8 +136,8 @@ decide_by_receipt(struct super *super, struct task *t)
 	switch (err) {
 	case PO_EBUSY:
 		if (t->state != TS_ORPHAN)
-			log_info("task=%lld.%d: its worker still lives, waits "
-			    "for it", (long long)t->id, t->attempt);
+			log_info("task=%lld.%d: its worker is still running; "
+			    "waiting for it", (long long)t->id, t->attempt);
 		task_event(super, t, TE_ROW_ORPHAN);
 		break;
 	case 0:
@@ -192,7 +193,7 @@ complain(struct task *t, struct mono now)
 		return;
 	log_warnx("task=%lld.%d waits for its worker of a former supervisor, "
 	    "which still holds its receipt; end that process and the task "
-	    "goes on", (long long)t->id, t->attempt);
+	    "continues", (long long)t->id, t->attempt);
 	t->warned_at = now;
 }
 
@@ -231,7 +232,7 @@ recover_acknowledge(struct super *super, const struct task *t)
 	    t->attempt);
 
 	if (err != 0 && err != PO_ENOENT)
-		log_warnx("task=%lld.%d: its receipt cannot be filed: %s",
+		log_warnx("task=%lld.%d: its receipt cannot be archived: %s",
 		    (long long)t->id, t->attempt, po_strerrno(err));
 }
 

@@ -80,7 +80,8 @@ find_task(struct child *c, uint64_t id, uint64_t attempt, enum tevent ev,
 		return PO_ERANGE;
 	t = task_find(&c->super->tasks, (int64_t)id);
 	if (t == NULL || t->child != c || (uint64_t)t->attempt != attempt) {
-		log_debug("worker=%s %s for task=%llu.%llu, not its own now",
+		log_debug("worker=%s %s for task=%llu.%llu, which it no longer "
+		    "owns",
 		    c->name, task_event_name(ev), (unsigned long long)id,
 		    (unsigned long long)attempt);
 		return 0;
@@ -94,7 +95,7 @@ find_task(struct child *c, uint64_t id, uint64_t attempt, enum tevent ev,
 	case CELL_VIOLATION:
 	case CELL_BUG:
 	default:
-		log_warnx("worker=%s may not say %s: task=%lld is %s",
+		log_warnx("worker=%s may not send %s: task=%lld is %s",
 		    c->name, task_event_name(ev), (long long)t->id,
 		    task_state_name(t->state));
 		return PO_EPERM;

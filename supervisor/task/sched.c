@@ -356,10 +356,11 @@ sched_retire(struct super *super)
 		    c->state == CS_DRAINING)
 			continue;
 		if (c->stamp != c->pool->stamp)
-			log_info("worker=%s leaves, what it was set up with "
-			    "has changed", c->name);
+			log_info("worker=%s is replaced: its configuration has "
+			    "changed", c->name);
 		else if (has_old_key(c))
-			log_debug("worker=%s leaves, its key gets too old",
+			log_debug("worker=%s is replaced: its key is about to "
+			    "expire",
 			    c->name);
 		else
 			continue;

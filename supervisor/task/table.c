@@ -380,8 +380,8 @@ queue_task(struct super *super, struct task *t)
 	    t->provider, role);
 
 	if (p == NULL) {
-		log_warnx("task=%lld: no memory for a pool of workers, gives "
-		    "it back", (long long)t->id);
+		log_warnx("task=%lld: out of memory for a worker pool; "
+		    "releasing the task", (long long)t->id);
 		task_event(super, t, TE_GIVE_BACK);
 		return;
 	}
@@ -680,7 +680,7 @@ end_unstorable(struct super *super, struct task *t)
 	t->keeps_receipt_open = true;
 	if (t->report.reason != NULL &&
 	    strcmp(t->report.reason, "unstorable") == 0) {
-		log_warnx("task=%lld could not be ended, tries again later",
+		log_warnx("task=%lld could not be ended; retrying later",
 		    (long long)t->id);
 		move(super, t, TS_CLOSED, "its end cannot be stored");
 		finish(super, t);

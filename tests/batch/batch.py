@@ -191,7 +191,7 @@ class Batch(unittest.TestCase):
             rig.run("purge", "--older-than", "90d")
         self.assertEqual(count(job), 2100)
         processes.wait(lambda: sql(f"SELECT 1 FROM payonce.generation_task WHERE id = {last} FOR UPDATE"))
-        self.assertIn("2100 tasks would go", rig.run("purge", "--older-than", "90d", "--dry-run"))
+        self.assertIn("2100 tasks would be deleted", rig.run("purge", "--older-than", "90d", "--dry-run"))
         # A purge that is interrupted after its first transaction.
         sql("SELECT FROM payonce.purge_old(now() - interval '90 days', false, 0, false)")
         self.assertEqual(count(job), 0)

@@ -39,7 +39,7 @@ start_console()
 	console=$!
 	until grep -q '^the console is at' "$top/console"; do
 		if stopped "$console"; then
-			grep -q 'cannot be had' "$top/console" && return 1
+			grep -q 'cannot listen on' "$top/console" && return 1
 			fail "the console: $(cat "$top/console")"
 			exit 1
 		fi

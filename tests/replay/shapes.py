@@ -380,7 +380,7 @@ class Steps(unittest.TestCase):
         texts, at = own_files(next_task()), "/output/choices/0/message/"
         self.parent("openai_chat", "submit", chat(content="", a=texts, audio={"data": IMAGE}))
         self.assertEqual(self.child("value", at=at + "a"), texts)
-        self.assertIn("lies in a file", self.child("text", at=at + "audio/data"))
+        self.assertIn("is in a file", self.child("text", at=at + "audio/data"))
         self.assertIn("has nothing", self.child("text", at=at + "content"))
         path = ended(self.task)["result"]["artifacts"][0]["path"]
         marks = [f"payonce-{form}:{path}" for form in ("file", "base64", "upload")]

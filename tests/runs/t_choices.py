@@ -132,7 +132,7 @@ class BadAnswers(Base):
         self.assertEqual((last[:2], len(self.charges)), (again[:2], 5))
 
     def test_redo_takes_only_an_ended_task_of_this_run(self):
-        self.assertIn("no answer", self.ask(self.tag, more=["--redo", "last"], status=1)[1])
+        self.assertIn("no response", self.ask(self.tag, more=["--redo", "last"], status=1)[1])
         self.errors.append((500, "server_error"))
         task = re.search(r" show (\d+)", self.ask(self.tag)[1])[1]
         self.assertIn("--retry-parked", self.ask(self.tag, more=["--redo", task], status=1)[1])

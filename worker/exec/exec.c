@@ -118,14 +118,14 @@ exec_assign(struct worker *w, const struct msg_assign *m)
 	if (w->is_leaving)
 		return;
 	if (x->state != EXEC_STATE_IDLE || m->mode != ASSIGN_EXEC) {
-		log_warnx("task=%llu assigned out of turn, leaving",
+		log_warnx("task=%llu assigned out of turn, exiting",
 		    (unsigned long long)m->task);
 		loop_leave(w, EXIT_CODE_PROTO);
 		return;
 	}
 	rc = job_init(&x->job, m);
 	if (rc < 0 && rc != PO_EIO) {
-		log_warnx("task=%llu cannot be taken: %s, leaving",
+		log_warnx("task=%llu cannot be taken: %s, exiting",
 		    (unsigned long long)m->task, po_strerror(rc));
 		loop_leave(w, EXIT_CODE_FATAL);
 		return;
@@ -164,7 +164,8 @@ exec_kill(struct exec *x, const char *why)
 	(void)snprintf(x->why, sizeof(x->why), "%s", why);
 	fd_close(&x->life);
 	if (exec_arm(x, EXEC_KILL_MS) < 0) {
-		log_warnx("task=%llu no memory to wait for its guard, leaving",
+		log_warnx("task=%llu out of memory while waiting for its "
+		    "guard, exiting",
 		    (unsigned long long)x->job.task);
 		loop_leave(x->w, EXIT_CODE_FATAL);
 	}
@@ -283,7 +284,7 @@ exec_done(struct exec *x)
 		    entries, &result, &len);
 	if (rc < 0) {
 		why = po_strerrno(rc);
-		log_warnx("task=%llu what it made in %s cannot be kept: %s",
+		log_warnx("task=%llu its output in %s cannot be saved: %s",
 		    (unsigned long long)x->job.task, x->output, why);
 		if (rc == PO_ERANGE)
 			report_failed(x->w, &x->job, "too_many_files", NULL,
@@ -422,7 +423,7 @@ exec_on_timer(evutil_socket_t fd, short what, void *arg)
 	log_warnx("task=%llu its guard does not end, killing the tree",
 	    (unsigned long long)x->job.task);
 	if (exec_tree_kill(EXEC_KILL_MS, -1, NULL, NULL) < 0) {
-		log_warnx("task=%llu its tree cannot be killed, leaving",
+		log_warnx("task=%llu its tree cannot be killed, exiting",
 		    (unsigned long long)x->job.task);
 		loop_leave(x->w, EXIT_CODE_FATAL);
 		return;

@@ -57,9 +57,9 @@ state_folder(const struct worker *w, const char *name)
 	char *path = mem_printf("%s/%s", w->state_dir, name);
 
 	if (path == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	if (fd_mkdir_p(path, 0750) < 0)
-		log_warn("cannot make %s", path);
+		log_warn("cannot create %s", path);
 	return path;
 }
 
@@ -76,7 +76,7 @@ sandbox_files(const struct worker *w)
 		return;		/* exec/guard.c confines each program */
 	if (slash != NULL && (secrets = mem_strndup(w->secret_path,
 	    (size_t)(slash - w->secret_path))) == NULL)
-		fatalx("no memory to start");
+		fatalx("out of memory at startup");
 	paths.hidden[0] = secrets;
 	if (w->provider != NULL) {
 		paths.readable[0] = provider_ca_file(w->provider);

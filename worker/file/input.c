@@ -284,8 +284,8 @@ input_find(struct jtext parents, struct jtext mark, enum input_form form)
 static int
 input_no_file(struct jtext mark, char **ret_error)
 {
-	*ret_error = mem_printf("%.*s is no file of a step that this one waits "
-	    "for", (int)mark.len, mark.at);
+	*ret_error = mem_printf("%.*s is not a file of a step that this one "
+	    "waits for", (int)mark.len, mark.at);
 	return *ret_error != NULL ? PO_EINVAL : PO_ENOMEM;
 }
 
@@ -329,13 +329,13 @@ input_read(const struct worker *w, struct jtext file, size_t max,
 		goto out;
 	if (!is_attached && (strncmp(path, dir, strlen(dir)) != 0 ||
 	    strstr(path, "/../") != NULL))
-		why = "lies outside of state_dir";
+		why = "is outside state_dir";
 	else if ((rc = is_attached ? input_decode(hex, max, &data, ret_len) :
 	    fd_read_file(path, max, &data, ret_len)) == PO_ERANGE) {
 		why = "is too big: ";
 		more = limit;
 	} else if (rc == PO_EIO && errno == ENOENT)
-		why = "is not there any more";
+		why = "no longer exists";
 	else if (rc == 0 && jtext_type(sum) == JTEXT_STRING &&
 	    (rc = sha256_text(data, *ret_len, digest)) == 0 &&
 	    !jtext_is(sum, digest))

@@ -100,7 +100,7 @@ poll_give_up(struct poll_task *t, const char *why)
 	char detail[256];
 
 	(void)snprintf(detail, sizeof(detail), "not finished at its poll "
-	    "deadline; %u polls in a row missed%s%.100s", t->missed,
+	    "deadline; %u polls in a row failed%s%.100s", t->missed,
 	    why != NULL ? ", the last: " : "", why != NULL ? why : "");
 	poll_set_state(t, POLL_STATE_REPORTED);
 	report_unknown(t->p->w, &t->job, "poll_deadline", detail, false);
@@ -115,8 +115,8 @@ poll_cancel(struct poll_task *t)
 		return;		/* it has ended, and the row will say how */
 	job_context(&t->job, t->p->w, &ctx);
 	if (!provider_can_cancel(t->p->w->provider, &ctx)) {
-		poll_note(t, "cannot be canceled at %s: its file names no way "
-		    "(cancel.url); it goes on", t->p->w->provider_name);
+		poll_note(t, "cannot be canceled at %s: its file has no "
+		    "cancel.url; the task continues", t->p->w->provider_name);
 		return;
 	}
 	t->is_canceled = true;
@@ -162,7 +162,7 @@ poll_saved(struct poll_task *t)
 	if (fetch_new(job_attempt(&t->job, t->p->w), t->p->http,
 	    t->final, poll_on_fetch,
 	    t, &t->fetch) < 0) {
-		log_warnx("task=%llu artifacts: out of memory, leaving",
+		log_warnx("task=%llu artifacts: out of memory, exiting",
 		    (unsigned long long)t->job.task);
 		loop_leave(t->p->w, EXIT_CODE_FATAL);
 		return;
@@ -212,10 +212,10 @@ poll_refuse(struct poll_task *t)
 	poll_set_state(t, POLL_STATE_REPORTED);
 	report_unknown(w, &t->job, "nothing_to_poll",
 	    provider_is_sync(w->provider) ? "the provider's file says sync = "
-	    "yes and has no result.url: what the provider answers to the "
-	    "request itself is all there is" :
+	    "yes and has no result.url: the response to the submission is the "
+	    "only result" :
 	    "poll.url of the provider's file needs the URL that came with the "
-	    "answer to the request, and this task has none", false);
+	    "response to the submission, and this task has none", false);
 }
 
 static int
@@ -288,8 +288,8 @@ poll_act(struct poll_task *t, struct body *body, struct poll_verdict *v)
 		t->missed = 0;
 	if (v->unlisted != NULL && !t->told_word) {
 		t->told_word = true;
-		poll_note(t, "unlisted status word \"%.200s\", taken as still "
-		    "going", v->unlisted);
+		poll_note(t, "unlisted status \"%.200s\", treated as pending",
+		    v->unlisted);
 	}
 	if (v->class != POLL_PENDING && v->class != POLL_ACCOUNT &&
 	    v->class != POLL_MISSED)
@@ -321,7 +321,7 @@ poll_act(struct poll_task *t, struct body *body, struct poll_verdict *v)
 		break;
 	case POLL_MISSED:
 		poll_missed(t, v->reason != NULL ? v->reason :
-		    "not an answer", v->retry_after_ms);
+		    "not a usable response", v->retry_after_ms);
 		break;
 	case POLL_FAILED:
 	case POLL_CANCELED:
@@ -386,7 +386,7 @@ poll_act_cancel(struct poll_task *t, const struct poll_verdict *v)
 		break;
 	default:
 		poll_missed(t, v->error != NULL ? v->error : v->reason != NULL ?
-		    v->reason : "not an answer", v->retry_after_ms);
+		    v->reason : "not a usable response", v->retry_after_ms);
 		return;
 	}
 	t->cancels = 0;
@@ -401,11 +401,11 @@ poll_cancel_missed(struct poll_task *t, const char *why, int64_t retry_ms)
 	const int64_t ms = provider_poll_delay_ms(t->p->w->provider,
 	    mono_diff_ms(mono_now(), t->submitted_at), tried);
 
-	log_debug("task=%llu cancel missed: %s",
+	log_debug("task=%llu cancel failed: %s",
 	    (unsigned long long)t->job.task, why);
 	if (t->cancels == 0)
 		poll_note(t, "%s could not be asked to cancel it, %u times; it "
-		    "goes on; the last time: %.500s", t->p->w->provider_name,
+		    "continues; the last error: %.500s", t->p->w->provider_name,
 		    tried, why);
 	t->want = POLL_WANT_STATUS;
 	poll_wait_longer(t, ms > retry_ms ? ms : retry_ms);
@@ -491,10 +491,10 @@ poll_missed(struct poll_task *t, const char *why, int64_t retry_ms)
 	t->missed++;
 	/* the 4th, the 8th, the 16th ... in a row */
 	if (t->missed >= 4 && (t->missed & (t->missed - 1)) == 0)
-		log_warnx("task=%llu %u polls in a row missed, the last: %s",
+		log_warnx("task=%llu %u polls in a row failed, the last: %s",
 		    (unsigned long long)t->job.task, t->missed, why);
 	else
-		log_debug("task=%llu poll missed: %s",
+		log_debug("task=%llu poll failed: %s",
 		    (unsigned long long)t->job.task, why);
 	if (t->final != NULL && t->missed >= 4)
 		poll_reminted(t, NULL);

@@ -92,7 +92,7 @@ poll_assign(struct worker *w, const struct msg_assign *m)
 	int rc = PO_ENOMEM;
 
 	if (m->mode != ASSIGN_POLL && m->mode != ASSIGN_FETCH) {
-		log_warnx("task=%llu assigned to the wrong role, leaving",
+		log_warnx("task=%llu assigned to the wrong role, exiting",
 		    (unsigned long long)m->task);
 		loop_leave(w, EXIT_CODE_PROTO);
 		return;
@@ -105,7 +105,7 @@ poll_assign(struct worker *w, const struct msg_assign *m)
 		rc = job_init(&t->job, m);
 	why = po_strerrno(rc);
 	if (rc < 0 && rc != PO_EIO) {
-		log_warnx("task=%llu cannot be taken: %s, leaving",
+		log_warnx("task=%llu cannot be taken: %s, exiting",
 		    (unsigned long long)m->task, why);
 		mem_free(t);
 		loop_leave(w, EXIT_CODE_FATAL);
@@ -161,7 +161,7 @@ poll_take_saved(struct poll_task *t, const struct msg_assign *m)
 	}
 	why = po_strerrno(rc);
 	if (rc == PO_ENOMEM) {
-		log_warnx("task=%llu saved result: %s, leaving",
+		log_warnx("task=%llu saved result: %s, exiting",
 		    (unsigned long long)t->job.task, why);
 		loop_leave(w, EXIT_CODE_FATAL);
 		return rc;

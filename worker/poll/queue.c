@@ -72,7 +72,7 @@ poll_set_timer(struct poll_task *t, int64_t delay_ms)
 	poll_set_state(t, POLL_STATE_WAITING);
 	tv = ms_to_timeval(delay_ms);
 	if (event_add(&t->timer, &tv) == -1) {
-		log_warnx("task=%llu has no timer: out of memory, leaving",
+		log_warnx("task=%llu has no timer: out of memory, exiting",
 		    (unsigned long long)t->job.task);
 		loop_leave(t->p->w, EXIT_CODE_FATAL);
 	}

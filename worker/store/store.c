@@ -144,7 +144,7 @@ store_assign(struct worker *w, const struct msg_assign *m)
 	int rc = PO_ENOMEM;
 
 	if (m->mode != ASSIGN_STORE) {
-		log_warnx("task=%llu assigned to the wrong role, leaving",
+		log_warnx("task=%llu assigned to the wrong role, exiting",
 		    (unsigned long long)m->task);
 		loop_leave(w, EXIT_CODE_PROTO);
 		return;
@@ -159,7 +159,7 @@ store_assign(struct worker *w, const struct msg_assign *m)
 		rc = store_read(t, m);
 	}
 	if (rc < 0) {
-		log_warnx("task=%llu cannot be taken: %s, leaving",
+		log_warnx("task=%llu cannot be taken: %s, exiting",
 		    (unsigned long long)m->task, po_strerrno(rc));
 		loop_leave(w, EXIT_CODE_FATAL);
 		return;
@@ -401,7 +401,7 @@ store_keep(struct store_task *t)
 	if (buf_put(&t->out, t->copied, (size_t)(end - t->copied)) < 0 ||
 	    buf_puts(&t->out, ",\"store_url\":") < 0 ||
 	    text_put_json(&t->out, t->url, strlen(t->url)) < 0) {
-		log_warnx("task=%llu out of memory, leaving",
+		log_warnx("task=%llu out of memory, exiting",
 		    (unsigned long long)t->job.task);
 		loop_leave(t->w, EXIT_CODE_FATAL);
 		return;

@@ -120,7 +120,7 @@ submit_conclude(struct submit *s)
 	}
 	if (c->status != 0 && o.class != OUTCOME_ACCEPTED)
 		submit_note_trace(s);
-	log_debug("task=%llu attempt=%llu answer: %s %s, curl %d, gate %u, "
+	log_debug("task=%llu attempt=%llu response: %s %s, curl %d, gate %u, "
 	    "http %d", (unsigned long long)s->job.task,
 	    (unsigned long long)s->job.attempt, outcome_name(o.class),
 	    o.reason, f.code, f.gate_count, f.status);
@@ -200,7 +200,7 @@ submit_write_outcome(struct submit *s)
 	}
 	if (is_first)
 		log_warn("task=%llu attempt=%llu its outcome is not on the "
-		    "disk (request id %s): make room in %s",
+		    "disk (request id %s): free some space in %s",
 		    (unsigned long long)s->job.task,
 		    (unsigned long long)s->job.attempt,
 		    s->verdict.request_id != NULL ? s->verdict.request_id :
@@ -259,8 +259,8 @@ submit_is_put_off(struct submit *s, int rc)
 	    s->state != SUBMIT_STATE_SENT || event_add(s->ev_retry, &tv) == -1)
 		return false;
 	if (s->tries++ == 0)
-		log_warnx("task=%llu attempt=%llu its answer cannot be read "
-		    "now, tries again: %s", (unsigned long long)s->job.task,
+		log_warnx("task=%llu attempt=%llu its response cannot be read "
+		    "now, retrying: %s", (unsigned long long)s->job.task,
 		    (unsigned long long)s->job.attempt, po_strerrno(rc));
 	submit_verdict_done(&s->verdict);
 	poll_verdict_done(&s->final);
@@ -467,7 +467,7 @@ submit_excerpt(struct submit *s)
 
 	if (c->body.len > SUBMIT_EXCERPT && !c->is_too_big &&
 	    body_keep(&c->body) < 0)
-		log_warn("task=%llu its answer cannot be kept",
+		log_warn("task=%llu its response cannot be saved",
 		    (unsigned long long)s->job.task);
 	if (len > SUBMIT_EXCERPT)
 		len = SUBMIT_EXCERPT;
@@ -477,7 +477,7 @@ submit_excerpt(struct submit *s)
 		text_clean(body, strlen(body));
 	(void)snprintf(status, sizeof(status), "http %d, ", c->status);
 	text = mem_printf("%s%s%s%s%s%s", c->status != 0 ? status : "",
-	    c->code == CURLE_OK ? "whole answer" : http_error(c),
+	    c->code == CURLE_OK ? "whole response" : http_error(c),
 	    c->body.path != NULL ? ", kept in " : "",
 	    c->body.path != NULL ? c->body.path : "",
 	    body != NULL ? ": " : "", body != NULL ? body : "");
@@ -531,6 +531,6 @@ submit_on_fetch(void *arg, enum fetch_event event)
 	tv = ms_to_timeval(s->fetch != NULL ? fetch_delay_ms(s->fetch) :
 	    SUBMIT_RETRY_MS);
 	if (event_add(s->ev_retry, &tv) == -1)
-		log_warnx("task=%llu cannot go on fetching: out of memory",
+		log_warnx("task=%llu cannot continue fetching: out of memory",
 		    (unsigned long long)s->job.task);
 }

@@ -98,7 +98,7 @@ submit_on_found(struct http_call *c, void *arg)
 	http_call_done(c);
 	if (rc < 0)
 		submit_find_failed(s, c->code != CURLE_OK ?
-		    curl_easy_strerror(c->code) : "no usable answer");
+		    curl_easy_strerror(c->code) : "no usable response");
 	else if (s->pages.next_url != NULL) {
 		s->tries = 0;
 		submit_find(s);

@@ -195,12 +195,12 @@ submit_intent(struct submit *s)
 	s->receipt = NULL;
 	if (rc == PO_EEXIST) {
 		log_warnx("task=%llu attempt=%llu not sent: a receipt of this "
-		    "attempt says that a request left",
+		    "attempt says that a request was sent",
 		    (unsigned long long)s->job.task,
 		    (unsigned long long)s->job.attempt);
 		submit_disarm(s);
 		report_unknown(s->w, &s->job, "receipt_exists",
-		    "a receipt of this attempt says that a request left",
+		    "a receipt of this attempt says that a request was sent",
 		    false);
 		submit_reported(s);
 		return rc;

@@ -200,7 +200,7 @@ submit_assign(struct worker *w, const struct msg_assign *m)
 		return;
 	if (s->state != SUBMIT_STATE_IDLE || (m->mode != ASSIGN_SUBMIT &&
 	    m->mode != ASSIGN_RESEND && m->mode != ASSIGN_LOOKUP)) {
-		log_warnx("task=%llu assigned out of turn, leaving",
+		log_warnx("task=%llu assigned out of turn, exiting",
 		    (unsigned long long)m->task);
 		loop_leave(w, EXIT_CODE_PROTO);
 		return;
@@ -211,7 +211,7 @@ submit_assign(struct worker *w, const struct msg_assign *m)
 		return;
 	}
 	if (rc < 0) {
-		log_warnx("task=%llu cannot be taken: %s, leaving",
+		log_warnx("task=%llu cannot be taken: %s, exiting",
 		    (unsigned long long)m->task, po_strerror(rc));
 		loop_leave(w, EXIT_CODE_FATAL);
 		return;
@@ -345,7 +345,7 @@ submit_orphan(struct worker *w)
 		break;
 	case SUBMIT_STATE_SENT:
 		log_info("task=%llu attempt=%llu sent, but the supervisor is "
-		    "gone: waiting for the answer to keep its receipt",
+		    "gone: waiting for the response to write its receipt",
 		    (unsigned long long)s->job.task,
 		    (unsigned long long)s->job.attempt);
 		break;

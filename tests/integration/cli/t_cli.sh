@@ -36,11 +36,11 @@ err 'status perked is none of'
 run 2 list --limit many
 err 'must be a number, not "many"'
 run 2 list --limit 0
-err 'the least is 1'
+err 'the minimum is 1'
 run 2 show
-err 'a word is missing'
+err 'an argument is missing'
 run 2 show 1 2
-err '"2" is one word too many'
+err 'unexpected argument "2"'
 run 2 resolve 1 adapt --actor a --note b
 err 'did you mean "adopt"'
 run 2 resolve 1 failed --note b
@@ -92,7 +92,7 @@ run 0 list --json
 lines 0
 run 0 enqueue image '{"prompt":"a fox"}' --model m/one --priority 7 --job 9
 a=$(cat "$dir/out")
-err 'no living host serves the kind image'
+err 'no running host serves the kind image'
 run 0 enqueue image '{"prompt":"a fox"}' --dedupe k1 --json
 json
 b=$(field id)
@@ -114,7 +114,7 @@ run 0 enqueue image --at '2099-01-01 00:00:00+00'
 e=$(cat "$dir/out")
 printf '{"prompt":\n"no end' >"$dir/bad.json"
 run 1 enqueue image "@$dir/bad.json"
-err 'bad.json is no JSON: .*line 2'
+err 'bad.json is not JSON: .*line 2'
 run 1 enqueue image '[1]'
 err 'must be a JSON object, not an array'
 err 'next: the input is a JSON object'
@@ -236,7 +236,7 @@ out "resolve $a failed --actor $me"
 out 'about to send: from here on it may be billed'
 run 0 status
 out 'parked.* 2 tasks wait for a person'
-out 'at risk in lost answers \$0.10'
+out 'at risk in lost responses \$0.10'
 run 0 cost
 out '^image  *1  *\$0.00  *-  *\$0.05 '
 out '^all  *3  *\$0.05  *\$0.05  *\$0.10$'
@@ -330,9 +330,9 @@ is 'the worst' "$(sed -n '2s/ .*//p' "$dir/out")" still
 run 0 enqueue still --customer acme --dedupe trial --dry-run
 out '^dedupe  no task has this key'
 out '^cost    about \$0.045, by 12 bills'
-out '^hosts   none that lives serves the kind still'
+out '^hosts   no running host serves the kind still'
 out '^budget  all of acme: \$0.04 left of \$0.04; it would wait'
-out '^nothing was made'
+out '^nothing was enqueued'
 run 0 enqueue still --customer acme --dedupe trial
 made=$(cat "$dir/out")
 is 'the customer' "$(sql "SELECT customer FROM payonce.generation_task
@@ -377,7 +377,7 @@ is 'a late receipt' "$(sql "SELECT verdict FROM payonce.apply_receipts('h9',
     '{NULL}', '{0.75}', '{USD}', '{NULL}', '{NULL}', '{60}')")" superseded
 run 0 show "$a"
 out 'its request id was late-7; billed $0.75'
-out 'a late receipt came'
+out 'a late receipt arrived'
 run 1 resolve "$a" requeue --actor ann --note again
 err 'is not parked, it is pending'
 run 0 resolve "$d" adopt --request-id req-77 --actor ann --note found --json
@@ -386,7 +386,7 @@ is 'the new status' "$(field status)" SUBMITTED
 
 # --- hold, release, status ------------------------------------------------
 run 0 hold imagr --note 'a typing error'
-err 'no living host serves the kind imagr'
+err 'no running host serves the kind imagr'
 run 0 release imagr
 run 0 hold image --note 'too dear' --actor ann
 out 'back: payonce .*release image'
@@ -398,7 +398,7 @@ run 0 status
 out '^image .*HELD'
 out 'ann: too dear'
 out 'release image'
-out 'pending of kind image, which no living host serves'
+out 'pending of kind image, which no running host serves'
 run 0 hold speech --note "$(printf '\033[2J')$(head -c 2000 /dev/zero |
 	tr '\0' x)" --actor ann
 run 0 status
@@ -485,7 +485,7 @@ sql "SELECT payonce.cancel($e)" >/dev/null
 wait "$watcher"
 is 'the status of watch' $? 1
 cp "$dir/watch" "$dir/out"
-out "task $e image pending: no living host serves its kind"
+out "task $e image pending: no running host serves its kind"
 out "task $e image pending: its kind is held (operator)"
 out "task $e image canceled"
 run 1 watch 4711

@@ -87,7 +87,7 @@ gets 200 /confirm -u "$ann" -d "$form&token=$token" -H 'Host: pay.example.org' \
 for from in https://pay.example.org https://pay.example.org:8443.evil.com \
 	https://evil.com/pay.example.org:8443 x://pay.example.org:8443; do
 	gets 403 /confirm -u "$ann" -d "$form&token=$token" -H "Origin: $from"
-	has "This form came from $from, which is no address of the console"
+	has "This form came from $from, which is not a known address of this console"
 done
 gets 403 /confirm -u "$ann" -d "$form" -H 'Origin: https://pay.example.org:8443'
 gets 404 "/decide?$form&token=$token" -u "$ann"
@@ -95,7 +95,7 @@ gets 404 "/decide?$form&token=$token" -u "$ann"
 for order in /decide /confirm /kind; do
 	gets 403 $order -u "$eve" \
 		-d "$form&kind=image&token=$(token_of "$eve")"
-	has 'This account may look and not decide'
+	has 'This account is read-only'
 done
 gets 200 /metrics -u "$eve"
 has payonce_tasks
@@ -325,7 +325,7 @@ has 'Newest'
 for bad in status=open job=x before=x since=lastweek until=2027-13-01 \
 	'customer=%ff'; do
 	gets 400 "/find?$bad" -u "$ann"
-	has 'Nothing was looked for: '
+	has 'The search is invalid: '
 done
 sql "DELETE FROM payonce.past_attempt"
 # the next page begins where this one ended
@@ -345,7 +345,7 @@ has 'openai_image gives no result by an id'
 lacks 'name="found-'
 lacks 'value="found"'
 get /task/82 -u "$ann"
-has 'Decide about it'
+has 'Resolve it'
 
 end_console
 down

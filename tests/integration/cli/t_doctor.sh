@@ -32,7 +32,7 @@ out ', 1 failure'
 conninfo="$PAYONCE_TEST_PG dbname=not_there password=very-secret"
 run 1 doctor
 out '^fail  connection .*not_there'
-out 'next: make it (createdb)'
+out 'next: create it (createdb)'
 no_out very-secret
 psql -X -q "$PAYONCE_TEST_PG dbname=postgres" -c 'CREATE DATABASE t_doctor'
 conninfo="$PAYONCE_TEST_PG dbname=t_doctor"
@@ -44,7 +44,7 @@ out 'next: run .payonce -d .* migrate'
 psql -X -q "$conninfo" -f "$srcdir/tests/lib/claim.sql"
 run 0 doctor
 out '^ok    schema '
-out '^ok    settings .*a committed mark stays (system [0-9]*, timeline 1)'
+out '^ok    settings .*commits are durable (system [0-9]*, timeline 1)'
 out '^skip  configuration '
 out '^warn  role .*is a superuser'
 out ', 0 failures; skipped lines'
@@ -160,7 +160,7 @@ echo 'provider fal { base = "http://queue.example" }' >>"$dir/payonce.conf"
 look 0
 out '^ok    secret .*secrets/fal$'
 no_out 'very-secret\|^ *key$'
-out '^warn  provider .*http://queue.example sends the key in clear'
+out '^warn  provider .*http://queue.example sends the key unencrypted'
 sed -i '/^provider fal/d' "$dir/payonce.conf"
 no_out '^....  ca_file'
 echo "provider fal { ca_file = \"$dir/ca.pem\" }" >>"$dir/payonce.conf"
@@ -175,14 +175,14 @@ look 0
 out '^ok    ca_file .*ca.pem: 1 certificate$'
 sed -i '/^provider fal/d' "$dir/payonce.conf"
 look 0
-out '^ok    sandbox .*system calls .*fenced'
+out '^ok    sandbox .*system calls .*restricted'
 sed -i '1i sandbox = no' "$dir/payonce.conf"
 look 0
 out '^warn  sandbox .*is off'
 out 'next: set sandbox = yes'
 sed -i '/^sandbox = no/d' "$dir/payonce.conf"
 look 0
-out '^ok    provider .*https://.*; its file was tried against recordings'
+out '^ok    provider .*https://.*; its file was tested against recordings'
 out '^warn  hosts .*no payonced is alive; no task waits'
 out ', 1 warning, 0 failures$'
 echo 'kind broken {' >>"$dir/payonce.conf"
@@ -195,10 +195,10 @@ echo 'budget all { soft = 0.5 }' >>"$dir/payonce.conf"
 sql "SELECT payonce.configure('b', '{\"kinds\": {}, \"budgets\": {\"all\":
 	{\"soft\": 50, \"currency\": \"USD\", \"per\": \"day\"}}}')" >/dev/null
 look 0
-out '^warn  budgets .*budget all is not as this payonce.conf has it: b was the'
+out '^warn  budgets .*budget all differs from this payonce.conf: b reloaded'
 sed -i '/^budget /s/0.5/50/' "$dir/payonce.conf"
 look 0
-no_out 'is not as this payonce.conf'
+no_out 'differs from this payonce.conf'
 sed -i '/^budget /d' "$dir/payonce.conf"
 sql 'DELETE FROM payonce.budget'
 
@@ -218,7 +218,7 @@ seen h2 0.2.0 '{}'
 sql "UPDATE payonce.host SET seen_at = now() - interval '1 hour'
 	WHERE owner = 'h2'"
 look 0
-out '^warn  kinds .*1 pending of kind clip, which no living host serves'
+out '^warn  kinds .*1 pending of kind clip, which no running host serves'
 out '^warn  hosts .*h2 (pid 7) was last seen'
 no_out '^....  versions'
 sql "SELECT payonce.host_seen('h3', 'box', 7, '0.1.0', '{\"clip\": 1}')" >/dev/null
@@ -229,7 +229,7 @@ sql "SELECT payonce.host_left('h3', 7)" >/dev/null
 look 0
 out '^ok    hosts .*h3 was stopped 20'
 no_out '^.*hosts .*h3 is alive'
-out '^warn  kinds .*1 pending of kind clip, which no living host serves'
+out '^warn  kinds .*1 pending of kind clip, which no running host serves'
 seen h2 0.2.0 '{"clip": 1}'
 look 0
 out '^warn  versions .*0.1.0, 0.2.0'
@@ -239,12 +239,12 @@ sql "SELECT payonce.hold_kind('h1', 'image', 'account', 'no money'),
 	payonce.pause_kind('h2', 'clip', 'throttled', 'slow', 60000)" >/dev/null
 look 0
 out '^warn  holds .*image is held since .*(account): no money'
-out "next: put the key .*payonce -c $dir/payonce.conf release image"
+out "next: fix the key .*payonce -c $dir/payonce.conf release image"
 out '^warn  pauses .*clip pauses on h2 for [0-9]* s more (throttled): slow'
 sql "SELECT payonce.release_kind('image', 'ann'),
 	payonce.hold_kind('h1', 'image', 'budget', 'all is spent')" >/dev/null
 look 0
-out 'next: it goes on by itself; sooner: raise the limit'
+out 'next: it resumes by itself; sooner: raise the limit'
 no_out 'release image'
 sql "SELECT payonce.release_kind('image', 'ann')" >/dev/null
 out '^ok    parked '

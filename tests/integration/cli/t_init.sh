@@ -93,13 +93,13 @@ run 7 reload
 sed -i 's/^database = .*/database = "host=\/nowhere"/' "$dir/payonce.conf"
 run 1 start
 says 'no connection to the database: start PostgreSQL'
-says 'is not ready; it goes on trying'
+says 'is not ready; it keeps trying'
 run 0 status
 run 0 stop
 sed -i "s|^database = .*|database = \"$PAYONCE_TEST_PG dbname=postgres\"|" \
 	"$dir/payonce.conf"
 run 1 start
-says 'refuses to start: the database has no payonce schema'
+says 'refusing to start: the database has no payonce schema'
 says 'payonce did not start'
 run 1 status
 conf 2
@@ -112,7 +112,7 @@ checks=$((checks + 1))
 run 0 status
 says "runs (pid $last)"
 run 0 start
-says 'runs already'
+says 'is already running'
 until_sql "SELECT kinds->>'render' FROM payonce.host" 2
 
 # A new limit is seen at once; a broken file changes nothing.

@@ -83,7 +83,7 @@ told 'step a: it waits for "b", and this job has no such step'
 echo '{"steps": ' >"$top/bad.json"
 ask job "$top/bad.json" >"$top/told" 2>&1
 is 'the status of a broken file' $? 1
-told 'bad.json is no JSON: unexpected end of data, line 2'
+told 'bad.json is not JSON: unexpected end of data, line 2'
 ask show --job 7 >"$top/told" 2>&1
 told 'no task has the job 7'
 

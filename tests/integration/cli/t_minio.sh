@@ -83,14 +83,14 @@ says 'films/a takes files'
 
 # --- what it refuses waits, and goes there when that is put right --------------
 key payonce:wrong
-says 'films/a takes no files: http 403 SignatureDoesNotMatch'
+says 'films/a rejects uploads: http 403 SignatureDoesNotMatch'
 ask enqueue image '{"prompt": "a fox"}' >/dev/null
 wait_for 30 waits 3 'http 403 SignatureDoesNotMatch'
 key "payonce:$secret"
 stored 3 1
 sed -i "s,$at/films/a,$at/clips," "$dir/payonce.conf"
 ask reload >/dev/null
-says 'clips takes no files: http 404 NoSuchBucket'
+says 'clips rejects uploads: http 404 NoSuchBucket'
 ask enqueue image '{"prompt": "a fox"}' >/dev/null
 wait_for 30 waits 4 'http 404 NoSuchBucket'
 s3 -X PUT "$at/clips"

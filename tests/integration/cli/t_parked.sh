@@ -82,13 +82,13 @@ out "resolve $once succeeded --result JSON --actor"
 out "resolve $once requeue --actor"
 out "resolve $once failed --actor"
 run 2 resolve "$once" succeeded --result JSON --actor ann --note pasted
-err '\-\-result is no JSON'
+err '\-\-result is not JSON'
 
 # ... but an answer that is on the row can be read again
 sql "UPDATE payonce.generation_task SET result = '{\"output\": {}}'
 	WHERE id = $once"
 advised "$once"
-out 'Read the saved answer again'
+out 'read the saved response again'
 out "resolve $once adopt --actor"
 no_out request-id
 
@@ -130,7 +130,7 @@ advised "$id"
 out "payonce -c .* parked --candidates $id"
 candidates 1 -c "$dir/payonce.conf" parked --candidates "$id"
 err 'no key in .*secrets/listed'
-err 'next: call it as a user who may read the key'
+err 'next: run it as a user who may read the key'
 run 1 parked --candidates "$id"
 err 'next: give -c FILE'
 run 1 parked --candidates 4711

@@ -67,11 +67,11 @@ age 1,2,4,6,7
 money=$(ask cost)
 wanted=0
 purge --older-than 90d --dry-run
-told '^2 tasks would go'
+told '^2 tasks would be deleted'
 is 'the tasks after a dry run' "$(left)" '1 2 3 4 5 6 7'
 is 'the folders of task 1' "$(files 1)" 1
 purge --older-than 90d
-told '^2 tasks are gone'
+told '^2 tasks were deleted'
 is 'the folders of task 1' "$(files 1)" 0
 # parked; young; a step whose job has a young one; money that only its past
 # attempt knows
@@ -80,7 +80,7 @@ is 'the folders of task 4' "$(files 4)" 1
 
 age 5
 purge --older-than 90d
-told '^2 tasks are gone'
+told '^2 tasks were deleted'
 is 'the tasks without the job' "$(left)" '2 3 6'
 is 'the jobs' "$(sql 'SELECT count(*) FROM payonce.job')" 0
 is 'what is left of their stories' "$(sql 'SELECT count(*) FROM

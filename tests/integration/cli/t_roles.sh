@@ -50,7 +50,7 @@ rights()
 admin 'CREATE ROLE "pay-1" LOGIN'
 new
 run 1 migrate
-err 'pay-1 cannot make payonce.s roles (permission denied to create role): '
+err 'pay-1 cannot create payonce.s roles (permission denied to create role): '
 err 'next: let an administrator of the server run these statements'
 is 'the schemas' "$(sql "SELECT count(*) FROM pg_namespace
 	WHERE nspname = 'payonce'")" 0

@@ -130,7 +130,7 @@ if [ "$(id -u)" = 0 ]; then
 	wait_for 20 is_told 'receipt'
 fi
 try 'The disk is full'
-told '^0 tasks are gone'
+told '^0 tasks were deleted'
 rm -f "$dir/state/filler"
 checks=$((checks + 1))
 ask watch "$id" >/dev/null || fail 'there is room, and nothing goes on'

@@ -61,7 +61,7 @@ is 'the status in a foreign folder' $? 1
 is 'the foreign folder' "$(stat -c '%u %a' "$top/other")" "$was"
 is 'its content' "$(ls "$top/other")" file
 checks=$((checks + 1))
-grep -q 'next: name a new folder' "$top/third" || fail "$(cat "$top/third")"
+grep -q 'next: name a new directory' "$top/third" || fail "$(cat "$top/third")"
 
 # Stopped in order: supervisor, mock, database.
 super=$(cat "$dir/run/payonced.pid")

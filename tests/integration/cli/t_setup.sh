@@ -5,7 +5,7 @@
 set -u
 srcdir=${srcdir:-.}
 if [ "$(id -u)" != 0 ]; then
-	echo 'only root can make a user; skipped'
+	echo 'only root can create a user; skipped'
 	exit 77
 fi
 [ -n "${PAYONCE_TEST_PG:-}" ] || exec "$srcdir/tests/lib/with-pg" sh "$0" "$@"
@@ -104,7 +104,7 @@ setup()
 called='setup as nobody'
 setpriv --reuid=nobody --clear-groups "$bin" setup fal >"$dir/out" 2>"$dir/err"
 is 'the exit status' $? 1
-err 'only root can make a user'
+err 'only root can create a user'
 err 'next: sudo payonce setup'
 
 # --- a vendor gets all its APIs, unless its key is for another base ------------
@@ -157,7 +157,7 @@ setup 1 fal --key-file "$dir/nowhere" </dev/null
 err 'nowhere: No such file'
 echo 'two words' >"$dir/key"
 setup 1 fal --key-file "$dir/key" </dev/null
-err 'key: that is no key'
+err 'key: that is not a key'
 id "$user" >/dev/null 2>&1
 is 'the status of id' $? 1
 
@@ -178,7 +178,7 @@ is "whether the console's login is a supervisor" "$(as_server console \
 	"SELECT pg_has_role('payonce_supervisor', 'MEMBER')")" f
 silent
 no_out '^todo'
-out '^ok    check .*fal takes the key$'
+out '^ok    check .*fal accepts the key$'
 out "^done  user .*$user, with a group of its own"
 out '^done  conf .*kind image, concurrency 64; the old one is .*payonce.conf.[0-9]*$'
 out '^done  login '
@@ -222,11 +222,11 @@ sed -i "s|^	key_check = .*summary'|	key_check = '/a/b/requests/none/status'|" \
 echo another-key >"$dir/key"
 setup 1 fal --key-file "$dir/key" </dev/null
 err 'fal refuses the key fal: HTTP 401'
-err 'the key does not work, and was taken out again'
+err 'the key does not work, and was removed'
 is 'the key' "$(cat "$etc/secrets/fal")" a-good-key
 is 'the keys' "$(ls "$etc/secrets" | xargs)" 'console.login fal gateway.login'
 setup 0 fal </dev/null
-err 'fal does not say whether it takes the key'
+err 'fal does not say whether it accepts the key'
 out '^skip  check '
 
 # nor does a key go because nobody answers
@@ -286,9 +286,9 @@ managed="host=$there dbname=managed passfile=$dir/pgpass user"
 echo '*:*:*:*:wrong' >"$dir/pgpass"
 chmod 600 "$dir/pgpass"
 setup 1 fal --database "$managed=pay" </dev/null
-err 'pay cannot make the schema .*password authentication failed for user "pay"'
+err 'pay cannot create the schema .*password authentication failed for user "pay"'
 setup 1 fal --database "$managed=other" </dev/null
-err 'other cannot make the schema in the database managed: it does not own that'
+err 'other cannot create the schema in the database managed: it is not the owner'
 echo '*:*:*:*:very-secret' >"$dir/pgpass"
 setup 1 fal --database "$managed=pay" </dev/null
 out '^done  schema '
@@ -300,8 +300,8 @@ out '^done  service '
 
 # --- each provider's file shows a kind and an input, and the kind is made so ----------
 setup 2 vertex_veo --dry-run </dev/null
-err 'vertex_veo needs what only you know: project=my-project'
-err 'next: write yours into .*payonce.conf, as the head of .*vertex_veo.conf'
+err 'vertex_veo needs values from you: project=my-project'
+err 'next: write yours into .*payonce.conf, as shown at the top of .*vertex_veo.conf'
 cat >>"$conf" <<'END'
 provider vertex_veo { vars = {'project=p', 'region=us-central1'} }
 provider bedrock { vars = {'region=us-west-2', 'bucket=s3://b'} }

@@ -53,7 +53,7 @@ key="the string is .database. in $conf"
 # --- the configuration ---------------------------------------------------------
 conf 'dbname=postgres' /nonexistent/payonce-worker
 refused 13
-err ':2: worker_path: expected a program that can be run, found "/nonexistent'
+err ':2: worker_path: expected an executable program, found "/nonexistent'
 err '(No such file or directory); name payonce-worker, which .make install'
 err "next: correct the file, .*payonced -t -c $conf"
 conf 'dbname=postgres' /etc/passwd
@@ -68,7 +68,7 @@ echo 'user = "t_start_nobody"' >>"$conf"
 [ "$(id -u)" = 0 ] || echo 'SKIP: some checks need root'
 if [ "$(id -u)" = 0 ]; then
 	refused 13
-	err 'user: .*found "t_start_nobody"; make it (`payonce setup`, or adduser'
+	err 'user: .*found "t_start_nobody"; create it (`payonce setup`, or adduser'
 fi
 conf 'dbname=postgres'
 if [ "$(id -u)" = 0 ]; then
@@ -96,9 +96,9 @@ while IFS='|' read -r info remedy; do
 	is 'the exit status' $? 1
 	err "next: $remedy.*($key)"
 done <<END
-$PAYONCE_TEST_PG dbname=t_nowhere|make it (createdb), then run .payonce migrate
-$PAYONCE_TEST_PG dbname=postgres user=t_nobody|make that login (CREATE ROLE
-host=$dir dbname=x|start PostgreSQL, or name the folder of its socket
+$PAYONCE_TEST_PG dbname=t_nowhere|create it (createdb), then run .payonce migrate
+$PAYONCE_TEST_PG dbname=postgres user=t_nobody|create that login (CREATE ROLE
+host=$dir dbname=x|start PostgreSQL, or name the directory of its socket
 host=127.0.0.1 port=1 dbname=x|start PostgreSQL, or correct host= and port=
 host=no-such-host.invalid|correct host=
 END
@@ -109,7 +109,7 @@ started "no payonce schema .*run .payonce -c $conf migrate"
 conninfo="$plain dbname=t_start"
 run 1 migrate
 err 'permission denied for database'
-err 'next: call it as the owner of the database'
+err 'next: run it as the owner of the database'
 psql -X -q "$PAYONCE_TEST_PG dbname=postgres" \
 	-c 'ALTER DATABASE t_start OWNER TO t_plain'
 run 1 migrate
@@ -135,13 +135,13 @@ started 'ready, owner'
 
 # --- a server that may lose a committed mark ---------------------------------------
 sql 'ALTER ROLE t_plain SET synchronous_commit = off'
-started 'refuses to start: synchronous_commit is off: a mark may be lost'
+started 'refusing to start: synchronous_commit is off: a mark may be lost'
 err 'ALTER ROLE t_plain SET synchronous_commit = on'
 sql 'ALTER ROLE t_plain RESET synchronous_commit'
 "$srcdir/tests/lib/pg-standby" open
 "$srcdir/tests/lib/pg-standby" caught-up
 conf "$(echo "$plain" | sed 's/host=[^ ]*/&\/standby/') dbname=t_start"
-started 'refuses to start: the server is a standby: connect to the primary'
+started 'refusing to start: the server is a standby: connect to the primary'
 "$srcdir/tests/lib/pg-standby" close
 conf "$plain dbname=t_start"
 started 'ready, owner'

@@ -96,7 +96,7 @@ echo 'payonce:wrong' >"$dir/secrets/store"
 ask reload >/dev/null
 ask enqueue cut '{}' >/dev/null
 wait_for 30 waits 7 'http 403 SignatureDoesNotMatch'
-is 'the doctor with a wrong key' "$(doctor | grep -c '^fail.* takes no files: ')" 1
+is 'the doctor with a wrong key' "$(doctor | grep -c '^fail.* rejects uploads: ')" 1
 echo "payonce:$secret" >"$dir/secrets/store"
 ask reload >/dev/null
 stored 7 0

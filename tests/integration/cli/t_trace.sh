@@ -62,13 +62,13 @@ says 'too old'
 trace 1 1 --endpoint "$at/down"
 says 'answered 503'
 trace 1 1 --endpoint http://127.0.0.1:1/
-says 'see that a collector listens there'
+says 'check that a collector is listening'
 trace 1 999
-says 'no request of a task "999"'
+says 'no task "999" has a finished request'
 trace 2 --since lastweek
 says 'since and until take an age'
 trace 2
-says 'of which tasks?'
+says 'name a task, or give --since'
 
 kill "$receiver"
 down

@@ -68,7 +68,7 @@ err 'next: give what is missing by --input or --model'
 try 2 pictur
 err 'there is no kind or provider "pictur"'
 try 2 picture --key --live
-err 'three different questions'
+err 'mutually exclusive'
 
 # ---- what an answer means --------------------------------------------------
 printf 'HTTP/1.1 200 OK\r\nx: y\r\n\r\n{"request_id": "r1"}' >"$dir/a"
@@ -84,7 +84,7 @@ out "submit.rejected_if = '404 /detail'  (.*/fal.conf:$line)"
 out '^  error  *no such thing$'
 try 0 picture --answer a --status 503
 out '^unclear: it may have been billed'
-out 'no line of the file speaks of it'
+out 'no rule in the file matches it'
 try 0 picture --answer a --status 429 --header 'Retry-After: 7' --json
 out '^{"class":"unclear",.*"wait":"7 seconds".*}$'
 echo '{"status": "COMPLETED"}' >"$dir/a"
@@ -98,17 +98,17 @@ err 'there is no request "pol"; did you mean "poll"?'
 
 # ---- the key, for free -----------------------------------------------------
 try 0 picture --key
-out '^fal takes the key fal$'
+out '^fal accepts the key fal$'
 try 1 wrong --key
 err 'wrong refuses the key wrong: HTTP 401'
 try 2 away --key
-err 'no answer: '
+err 'no response: '
 try 1 openai --key
 err 'no key in .*/secrets/openai'
 
 # ---- one real request ------------------------------------------------------
 try 2 picture --live
-err 'nobody can be asked whether it may cost money'
+err 'there is no terminal to confirm it'
 checks=$((checks + 1))
 [ ! -s "$dir/ledger" ] || fail "something was bought without a yes"
 try 0 picture --live --yes --input '{"prompt": "a fox"}'

@@ -90,10 +90,10 @@ static const struct {
 	const char	*log;
 	bool		 is_on_row;
 } answers[] = {
-	{ 32, "its answer cannot be read now, tries again: No space left on "
+	{ 32, "its response cannot be read now, retrying: No space left on "
 	    "device", true },
-	{ 128, "an answer that is paid for waits for room: No space left on "
-	    "device", false },
+	{ 128, "a paid response is waiting for memory or disk space: No space "
+	    "left on device", false },
 };
 
 static void

@@ -53,8 +53,8 @@ START_TEST(test_supervisor_lives)
 	restore();
 	forget_wait_all(FORGET_TASKS);
 	/* noted by us; where that answer was lost, it reads like another's */
-	ck_assert_int_eq(rig_count_log(rig, "applies all receipts before it "
-	    "claims"), 1);
+	ck_assert_int_eq(rig_count_log(rig, "applying all receipts before "
+	    "claiming"), 1);
 	ck_assert_int_eq(rig_sql_int(rig, "SELECT count(*) FROM "
 	    "payonce.incarnation WHERE why = 'went_back' AND lifted_at IS NOT "
 	    "NULL"), 1);

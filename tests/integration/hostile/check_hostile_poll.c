@@ -47,14 +47,14 @@ static const struct hostile_row polls[] = {
 	FINE("no_status"), FINE("upper"), FINE("retry_absurd"),
 	FINE("retry_kept"), FINE("of_another"),
 	ROW("of_another_for_ever", .kind = "brief", .status = PARKED,
-	    .reason = "poll_deadline", .told = "polls in a row missed"),
+	    .reason = "poll_deadline", .told = "polls in a row failed"),
 	ROW("unlisted", .status = "SUCCEEDED", .told = "MEDITATING"),
 	ROW("unlisted_long", .status = "SUCCEEDED"),
 	ROW("404_for_ever", .kind = "brief", .status = PARKED,
-	    .reason = "poll_deadline", .told = "polls in a row missed, the "
+	    .reason = "poll_deadline", .told = "polls in a row failed, the "
 	    "last: http_404", .id = "404_for_ever"),
 	ROW("nested_for_ever", .kind = "brief", .status = PARKED,
-	    .reason = "poll_deadline", .told = "polls in a row missed, the "
+	    .reason = "poll_deadline", .told = "polls in a row failed, the "
 	    "last: json_too_deep", .id = "nested_for_ever"),
 	ROW("pending_for_ever", .kind = "brief", .status = PARKED,
 	    .reason = "poll_deadline", .id = "pending_for_ever"),
@@ -247,7 +247,7 @@ START_TEST(test_polls)
 	    poll_task("unlisted_for_ever")), 1);
 	/* missed polls back off, and the log counts them */
 	ck_assert_int_ge(rig_count_log(rig, "task=[0-9]+ 4 polls in a row "
-	    "missed"), 1);
+	    "failed"), 1);
 	ck_assert_int_le(rawd_count(&rawd, "/p/404_for_ever"), 60);
 	hostile_done(&rawd);
 }

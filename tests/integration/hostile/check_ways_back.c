@@ -59,10 +59,11 @@ START_TEST(test_throttled)
 	next = hostile_enqueue(&rows[2]);
 	rig_wait_status(rig, brief, "SUCCEEDED", 10000);
 	back_says("paused long on ", "min left (throttled): the provider "
-	    "asks for patience: slow down\n     back: by itself; a reload");
+	    "is rate limiting: slow down\n"
+	    "     back: by itself; a reload");
 	ck_assert_ptr_null(strstr(suite_cli("status", NULL), "paused short"));
 	ck_assert_ptr_nonnull(strstr(suite_cli("release", "long"),
-	    "was not held; it pauses"));
+	    "was not held; it is paused"));
 	ck_assert_int_eq(rawd_count(&rawd, "/s/next"), 0);
 	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGHUP), 0);
 	rig_wait_status(rig, next, "SUCCEEDED", 10000);
@@ -133,9 +134,9 @@ START_TEST(test_held)
 	back_wait_event("key", "held", "account");
 	back_wait_event("down", "held", "breaker");
 	back_says("(account): the key or the account does not work: ",
-	    "put that right, then reload payonced, or payonce ");
+	    "fix that, then reload payonced, or payonce ");
 	back_says("(breaker): too many submissions in a row got no usable "
-	    "answer: ", "see that the provider is well again, then (one ");
+	    "response: ", "check that the provider has recovered, then (one ");
 	back_says("(operator): a person held it: ann: too dear",
 	    "release by\n");
 	task = hostile_enqueue(&rows[2]);

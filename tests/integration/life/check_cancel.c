@@ -75,7 +75,7 @@ static const struct {
 	/* it has ended, or may have: a cancel could delete the result */
 	{ "image", "\"latency_ms\": 0", 0, "SUCCEEDED", NULL },
 	{ "image", "\"latency_ms\": 0, \"poll\": [\"word:SHELVED\"]", 0,
-	    "SUCCEEDED", "unlisted status word" },
+	    "SUCCEEDED", "unlisted status" },
 	/* what fails is sent again, five times at most */
 	{ "image", LONG ", \"cancel\": [\"status:503\", "
 	    "\"status:404\", \"status:401\", \"status:429\"]", 5, "CANCELED",

@@ -157,7 +157,7 @@ START_TEST(test_drain)
 		    "900000, \"latency_ms\": 900000}}");
 	rig_wait_posts(rig, 0, 3, 10000);
 	pid = control_spawn_drain(out);
-	rig_wait_log(rig, 10000, "drains: waits for all");
+	rig_wait_log(rig, 10000, "draining: waiting for all");
 	rig_pause_ms(2 * rig->stop_timeout_s * 1000);	/* it waits longer */
 	rig_answer(rig);
 	ck_assert_int_eq(rig_wait_exit(rig, 0, 20000), 0);
@@ -168,11 +168,11 @@ START_TEST(test_drain)
 	text = rig_printf("cat %s", out);
 	(void)rig_run(rig, (const char *const[]){ "sh", "-c", text, NULL },
 	    &text);
-	expect(text, "^waits for 3 tasks in hand$");
+	expect(text, "^waiting for 3 tasks in flight$");
 	expect(text, "^done$");
 	free(text);
 	ck_assert_int_eq(control_run_cli("state", NULL, &text), 1);
-	expect(text, "no payonced answers at .*/payonced\\.sock");
+	expect(text, "no payonced is listening at .*/payonced\\.sock");
 	expect(text, "next: start payonced");
 	rig_start(rig);
 	rig_finish(rig);
@@ -195,7 +195,7 @@ START_TEST(test_drain_cut_short)
 	    "900000}}");
 	rig_wait_posts(rig, 0, 1, 10000);
 	pid = control_spawn_drain(out);
-	rig_wait_log(rig, 10000, "drains: waits for all");
+	rig_wait_log(rig, 10000, "draining: waiting for all");
 	rig_kill(rig);
 	ck_assert_int_eq(waitpid(pid, &status, 0), pid);
 	ck_assert_int_eq(WEXITSTATUS(status), 1);
@@ -216,7 +216,7 @@ START_TEST(test_taken)
 	char *out;
 
 	rig->hosts[1].run_dir = rig->hosts[0].run_dir;
-	rig_allow(rig, "goes on without the control socket .*in use");
+	rig_allow(rig, "continuing without the control socket .*in use");
 	rig_start(rig);
 	rig_start_host(rig, 1);
 	rig_stop_host(rig, 1, 10000);
@@ -285,7 +285,7 @@ START_TEST(test_hostile_callers)
 	/* asked twice in one breath: one answer */
 	out = control_ask("state\ndrain\n", 12);
 	expect(out, "^ok$");
-	ck_assert_ptr_null(strstr(out, "tasks in hand"));
+	ck_assert_ptr_null(strstr(out, "tasks in flight"));
 	for (i = 0; i < 12; i++) {
 		silent[i] = control_connect();
 		ck_assert_int_ne(silent[i], -1);

@@ -163,7 +163,7 @@ START_TEST(test_unsafe_meanwhile)
 	rig_wait_status(rig, task, "SUCCEEDED", 20000);
 	rig_wait_status(rig, first, "SUCCEEDED", 20000);
 	ck_assert_int_eq(rig_count_posts(rig, 0), 2);
-	ck_assert_int_eq(rig_count_log(rig, "claims nothing"), 1);
+	ck_assert_int_eq(rig_count_log(rig, "not claiming tasks"), 1);
 }
 END_TEST
 
@@ -190,7 +190,7 @@ START_TEST(test_one_receipt_refused)
 	rig_wait_status(rig, tasks[2], "SUCCEEDED", 20000);
 	rig_wait_status(rig, tasks[1], "OUTCOME_UNKNOWN", 20000);
 	rig_wait_log(rig, 20000, rig_printf("task=%lld.1: the database "
-	    "refuses what its receipt says", (long long)tasks[1]));
+	    "rejected its receipt", (long long)tasks[1]));
 	ck_assert_int_eq(rig_count_log(rig, "cannot be applied"), 0);
 	(void)rig_sql(rig, "DROP TRIGGER no ON payonce.generation_task");
 	rig_stop(rig);
@@ -329,7 +329,7 @@ START_TEST(test_given_up_statement_ends)
 	rig_start(rig);
 	other = pgtest_connect(rig->db);
 	pgtest_exec(other, "BEGIN; LOCK TABLE payonce.host_lease");
-	rig_wait_log(rig, 50000, "no answer in time");
+	rig_wait_log(rig, 50000, "no reply in time");
 	end = rig_now_ms() + 5000;
 	while (rig_sql_int(rig, "SELECT count(*) FROM pg_stat_activity WHERE "
 	    "wait_event_type = 'Lock' AND clock_timestamp() - query_start > "

@@ -102,7 +102,7 @@ START_TEST(test_new_key_ends_the_server)
 	rig_write_file(rig, rig_printf("%s/secrets/openai", rig->dir),
 	    "wrong\n", 0600);
 	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGHUP), 0);
-	rig_wait_log(rig, 10000, "set up with has changed");
+	rig_wait_log(rig, 10000, "its configuration has changed");
 	enqueue(1);
 	rig_wait_log(rig, 10000, "kind=chat held, reason: account");
 	rig_wait_gone(rig, server, 10000);

@@ -214,13 +214,13 @@ START_TEST(test_other_files)
 	assert_unsent("grown", "", rig_printf("the file %s is too big: an "
 	    "input has at most 30 MiB with its files, as base64", path));
 	ck_assert_int_eq(unlink(path), 0);
-	assert_unsent("gone", "", rig_printf("the file %s is not there any "
-	    "more", path));
+	assert_unsent("gone", "", rig_printf("the file %s no longer exists",
+	    path));
 	/* a person may have typed it */
 	(void)rig_sql(rig, "UPDATE payonce.generation_task SET result = "
 	    "'{\"artifacts\": [{\"path\": \"/etc/passwd\"}]}' "
 	    "WHERE step = 'still'");
-	assert_unsent("outside", "", "the file /etc/passwd lies outside of "
+	assert_unsent("outside", "", "the file /etc/passwd is outside "
 	    "state_dir");
 }
 END_TEST

@@ -32,8 +32,8 @@ START_TEST(test_reload_limits)
 	(void)rig_wait_worker(rig, "image poll 1 task", 10000);
 	signals_hup(KIND_FAL("image", 3, ""));
 	/* one that polls three at a time comes in its place */
-	rig_wait_log(rig, 10000, "worker=image/poll/[^ ]* leaves, what it was "
-	    "set up with");
+	rig_wait_log(rig, 10000, "worker=image/poll/[^ ]* is replaced: its "
+	    "configuration");
 	signals_wait_in_flight(3, 10000);
 	signals_hup(KIND_FAL("image", 2, ""));
 	rig_wait_sql(rig, 10000, "SELECT kinds::text LIKE '%%2%%' FROM "
@@ -56,7 +56,7 @@ START_TEST(test_term_with_requests_in_flight)
 		    "900000, \"latency_ms\": 900000}}");
 	rig_wait_posts(rig, 0, 4, 10000);
 	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGTERM), 0);
-	rig_wait_log(rig, 10000, "stops: waits ");
+	rig_wait_log(rig, 10000, "stopping: waiting ");
 	rig_answer(rig);
 	ck_assert_int_eq(rig_wait_exit(rig, 0, 30000), 0);
 	ck_assert_int_eq(rig_sql_int(rig, "SELECT count(*) FROM "
@@ -108,7 +108,7 @@ START_TEST(test_term_is_told)
 	rig_stop(rig);
 	signals_expect_status("  stopped ");
 	(void)rig_enqueue(rig, "image", NULL);
-	signals_expect_status("no living host serves: ");
+	signals_expect_status("no running host serves: ");
 	rig_start(rig);
 	signals_expect_status("  alive, seen ");
 	/* also where an answer is not waited for */
@@ -231,7 +231,7 @@ START_TEST(test_stopped_supervisor)
 	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGSTOP), 0);
 	rig_pause_ms(5 * rig->lease_s * 1000 / 2);	/* the stop itself */
 	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGCONT), 0);
-	rig_wait_log(rig, 5000, "was away");
+	rig_wait_log(rig, 5000, "stalled for");
 	rig_wait_status(rig, sent, "SUCCEEDED", 15000);
 	rig_wait_status(rig, polled, "SUCCEEDED", 15000);
 	ck_assert_int_eq(rig_count_posts(rig, 0), 2);
@@ -275,7 +275,7 @@ START_TEST(test_term_to_newborn_worker)
 	pid = rig_wait_taken(rig, "worker.forked", 10000);
 	ck_assert_int_eq(kill(pid, SIGTERM), 0);
 	rig_wait_status(rig, task, "SUCCEEDED", 10000);
-	ck_assert_int_eq(rig_count_log(rig, "stops: "), 0);
+	ck_assert_int_eq(rig_count_log(rig, "stopping: "), 0);
 }
 END_TEST
 

@@ -216,7 +216,8 @@ START_TEST(test_no_requeue_while_it_sends)
 	argv[5] = rig->hosts[0].conf;
 	argv[7] = rig_printf("%lld", (long long)task);
 	ck_assert_int_eq(rig_run(rig, argv, &out), 1);
-	ck_assert_msg(strstr(out, "a worker of this host still waits") != NULL,
+	ck_assert_msg(strstr(out, "a worker of this host is still "
+	    "waiting") != NULL,
 	    "%s", out);
 	free(out);
 	rig_answer(rig);

@@ -176,7 +176,7 @@ def the_service_purges():
     spent, charges = sql("SELECT sum(spent) FROM payonce.spend"), len(site.history.of("charge"))
 
     north.configure(RETAIN)
-    assert "351 tasks would go" in north.payonce("purge", "--expired", "--dry-run")[1]
+    assert "351 tasks would be deleted" in north.payonce("purge", "--expired", "--dry-run")[1]
     assert state(ancient) == state(old) == "whole"
     reload(RETAIN)
     processes.wait(lambda: not copies(ancient) + copies(old) + copies(picture), "the purge")

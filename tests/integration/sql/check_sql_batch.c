@@ -240,8 +240,8 @@ START_TEST(a_price_in_another_currency)
 	why = pgtest_value(db, "SELECT detail FROM payonce.kind_hold WHERE"
 	    " kind = 'a' AND reason = 'budget'");
 	ck_assert_str_eq(why, "budget all limits USD, and this costs about"
-	    " 0.04 EUR; it goes on when a budget with the same `of` has a"
-	    " limit in EUR");
+	    " 0.04 EUR; it continues when a budget with the same `of` has a "
+	    "limit in EUR");
 	mem_free(why);
 	/* with one it does, and is reserved there */
 	pgtest_exec(db, LIMITS(DAILY("all", "USD") "," DAILY("b", "EUR")));

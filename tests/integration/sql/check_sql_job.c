@@ -101,8 +101,8 @@ static const struct {
 	{ REFERENCE(", \"as\": \"data\""), "step a: x/0: \"as\" must be url, "
 	    "file, base64, upload, text, value or answer, not \"data\"" },
 	{ REFERENCE(", \"as\": \"upload\", \"at\": \"/output\""), "step a: "
-	    "x/0: beside \"from\" and \"as\": \"upload\" only \"index\" may "
-	    "stand" },
+	    "x/0: only \"index\" is allowed beside \"from\" and \"as\": "
+	    "\"upload\"" },
 	{ "{\"steps\": {\"a\": {\"kind\": \"old\", \"input\": {\"x\": "
 	    "{\"from\": \"b\", \"as\": \"upload\"}}}, \"b\": {\"kind\": "
 	    "\"k\"}}}", "step a: x: provider p takes no uploads: its file has "
@@ -113,9 +113,9 @@ static const struct {
 	    "\"k\"}}}", "step a: x: a local program gets the path of a file, "
 	    "by \"as\": \"file\"" },
 	{ REFERENCE(", \"as\": \"file\", \"at\": \"/output\""), "step a: x/0: "
-	    "beside \"from\" and \"as\": \"file\" only \"index\" may stand" },
-	{ REFERENCE(", \"as\": \"text\", \"index\": 1"), "step a: x/0: beside "
-	    "\"from\" and \"as\": \"text\" only \"at\" may stand" },
+	    "only \"index\" is allowed beside \"from\" and \"as\": \"file\"" },
+	{ REFERENCE(", \"as\": \"text\", \"index\": 1"), "step a: x/0: only "
+	    "\"at\" is allowed beside \"from\" and \"as\": \"text\"" },
 	{ REFERENCE(", \"as\": \"file\", \"index\": -1"), "step a: x/0: "
 	    "\"index\" must be the number of a file, counted from 0, not -1" },
 	{ REFERENCE(", \"as\": \"text\", \"at\": \"output\""), "step a: x/0: "

@@ -316,8 +316,7 @@ START_TEST(options_wrong_are_named)
 		    "--limit?" },
 		{ "--wait=1", "--wait takes no value" },
 		{ "--limit", "--limit needs a value" },
-		{ "-x", "there is no option -x (-c and -d stand before the "
-		    "verb)" },
+		{ "-x", "there is no option -x (-c and -d precede the verb)" },
 	};
 	char		 a[] = "a", word[32], end[] = "--";
 	char		*argv[2];
@@ -336,7 +335,7 @@ START_TEST(options_wrong_are_named)
 	argv[1] = end;
 	(void)snprintf(word, sizeof(word), "--limit=3");
 	ck_assert_int_eq(parse(argv, 2, &value, &flag), -1);
-	ck_assert_str_eq(said, "a word is missing");
+	ck_assert_str_eq(said, "an argument is missing");
 	ck_assert_str_eq(value, "3");
 }
 END_TEST
@@ -397,7 +396,7 @@ START_TEST(reason_has_a_sentence)
 		ck_assert_msg(words_reason("PENDING", words[i]) != NULL,
 		    "no sentence for %s", words[i]);
 	ck_assert_ptr_nonnull(strstr(words_reason("PENDING",
-	    "receipt_unwritable"), "make room in state_dir/receipts"));
+	    "receipt_unwritable"), "free some space in state_dir/receipts"));
 	ck_assert_ptr_null(words_reason("PENDING", "no_such_word"));
 }
 END_TEST

@@ -21,7 +21,7 @@ static const struct {
 	const char	*want;
 } faults[] = {
 	{ MAIN "lese = 3\n", ":3: lese: there is no such key in this file; "
-	    "the nearest one is lease" },
+	    "the closest match is lease" },
 	{ MAIN "\n\nlease = x\n", ":5: lease: expected a whole number from 1 "
 	    "to 86400, found \"x\"" },
 	{ MAIN "lease = 0\n", ":3: lease: expected" },
@@ -34,7 +34,7 @@ static const struct {
 	{ MAIN "max_artifact = 17179869185G\n", ":3: max_artifact: expected "
 	    "bytes" },
 	{ "worker_path = /bin/nope\nproviders={}\n", ":1: worker_path: "
-	    "expected a program that can be run" },
+	    "expected an executable program" },
 	{ "worker_path = /bin/true\nproviders = {'/nope/x.conf'}\n",
 	    ":2: providers: expected readable files" },
 	{ "worker_path = /bin/true\nproviders = {'/tmp'}\n", "/tmp: cannot be "
@@ -42,12 +42,12 @@ static const struct {
 	{ MAIN "kind k { concurrency = 1 }\n", ":3: kind k: expected exactly "
 	    "one of provider and command, found neither" },
 	{ MAIN "kind k { provider = p }\n", ":3: provider: expected one that "
-	    "a file of providers describes, found \"p\"" },
-	{ P(SUBMIT POLL) "kind k { provider = pp }\n", "nearest one is p" },
+	    "a provider file defines, found \"p\"" },
+	{ P(SUBMIT POLL) "kind k { provider = pp }\n", "closest match is p" },
 	{ MAIN "kind k {\n command = {\"true\"} }\n", ":4: command: expected "
 	    "an absolute path" },
 	{ MAIN "kind k {\n command = {\"/bin/nope\"} }\n", ":4: command: "
-	    "expected a program that can be run" },
+	    "expected an executable program" },
 	{ MAIN "kind k { command = {/bin/true} estimate = 1e3 }\n",
 	    ":3: estimate: expected an amount" },
 	{ MAIN "budget b { limit = 1 of = {'kind:k'} }", "budget b: there is "
@@ -94,9 +94,9 @@ static const struct {
 	{ MAIN "provider '../x' { base = 'https://x' }\n", "provider: "
 	    "expected a name" },
 	{ P("sumbit { }"), ":5: sumbit: there is no such key in provider; "
-	    "the nearest one is submit" },
+	    "the closest match is submit" },
 	{ P("submit { urll = x }"), "urll: there is no such key in submit; "
-	    "the nearest one is url" },
+	    "the closest match is url" },
 	{ P("webhook { url = x }"), ":5: webhook: there is no such key in "
 	    "provider" },
 	{ P(POLL), "submit.url: expected a URL, found nothing" },
@@ -114,7 +114,7 @@ static const struct {
 	    POLL), "submit.form: expected a submit.body" },
 	{ P("submit { url = '/{x}' }"), "submit.url: expected {key}" },
 	{ P("submit { url = '/x?k={key}' }"), "submit.url: {key} belongs "
-	    "into a header" },
+	    "in a header" },
 	{ P("submit { body = '{\"a\":}' }"), "submit.body: expected JSON" },
 	{ P("submit { id = {'id'} }"), ":5: provider p: submit.id: expected a "
 	    "JSON pointer" },
@@ -201,12 +201,12 @@ static const struct {
 	    "expected usual, none, anthropic, google or openai, found "
 	    "\"all\"" },
 	{ P(SUBMIT POLL) "provider q {\n like = pp }\n", "provider q: like: "
-	    "expected a provider that a file describes, found \"pp\"; the "
-	    "nearest one is p" },
+	    "expected a provider that a file defines, found \"pp\"; the "
+	    "closest match is p" },
 	{ MAIN "provider p { like = q }\nprovider q { like = p }\n",
-	    ":4: provider q: like: the copies go in a circle" },
+	    ":4: provider q: like: the references form a cycle" },
 	{ MAIN "provider p { like = p }\n", ":3: provider p: like: the "
-	    "copies go in a circle" },
+	    "references form a cycle" },
 	{ MAIN "provider p { base = 'ftp://x' }", "base: expected an "
 	    "https://" },
 	{ MAIN "provider p { base = 'https://x' ca_file = 'ca.pem' }",

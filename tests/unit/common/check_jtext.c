@@ -17,7 +17,7 @@ static const struct {
 	{ "{\"a\": ", PO_EINVAL, 6, "end of data" },
 	{ "[\"a", PO_EINVAL, 3, "end of data" },
 	{ "{a: 1}", PO_EINVAL, 1, "a name" },
-	{ "{'a': 1}", PO_EINVAL, 1, "stands in double quotes" },
+	{ "{'a': 1}", PO_EINVAL, 1, "need double quotes" },
 	{ "{\"a\" 1}", PO_EINVAL, 5, "colon" },
 	{ "{\"a\": 1 \"b\": 2}", PO_EINVAL, 8, "comma or }" },
 	{ "[1}", PO_EINVAL, 2, "comma or ]" },

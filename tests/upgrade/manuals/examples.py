@@ -571,7 +571,7 @@ def purge(m, text):
     old, young = m.buy("image"), m.buy("image")
     m.age(old)
     if "dry-run" in text:
-        has(m.sh(text.rsplit("payonce purge", 1)[0]), "1 task would go")
+        has(m.sh(text.rsplit("payonce purge", 1)[0]), "1 task would be deleted")
         assert file_of(old).exists()
     m.sh(text)
     same([task["id"] for task in m.tasks()], [young["id"]])
