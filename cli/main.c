@@ -59,11 +59,11 @@ static const struct verb verbs[] = {
 	    "--wait          prints the result; exit 0 only on success\n"
 	    "--dry-run       only prints the estimate and what blocks it\n" },
 	{ "list", cmd_list,
-	    "[WORD] [--kind K] [--status S] [--customer C] [--job N]\n"
+	    "[TEXT] [--kind K] [--status S] [--customer C] [--job N]\n"
 	    "        [--since TIME] [--until TIME] [--limit N] | --runs",
 	    "list tasks, newest first",
 	    "--runs     lists runs instead, with their dates, calls and money\n"
-	    "WORD       a task's id, its dedupe key, or a request's id at the "
+	    "TEXT       a task's id, its dedupe key, or a request's id at the "
 	    "provider\n"
 	    "--status   waiting, pending, running, submitted, succeeded, "
 	    "failed,\n           canceled, parked\n"
@@ -151,9 +151,9 @@ static const struct verb verbs[] = {
 	{ "metrics", cmd_metrics, "",
 	    "print Prometheus metrics, like the console's /metrics", NULL },
 	{ "trace", cmd_trace,
-	    "WORD | --since TIME [--until TIME] [--endpoint URL]",
+	    "TEXT | --since TIME [--until TIME] [--endpoint URL]",
 	    "export provider requests as OpenTelemetry spans",
-	    "WORD        a task's id, its dedupe key, or a request's id at the "
+	    "TEXT        a task's id, its dedupe key, or a request's id at the "
 	    "provider\n"
 	    "--since     and --until filter by creation: 2h, or a time\n"
 	    "--endpoint  an OTLP collector; default: standard output\n" },

@@ -101,7 +101,7 @@ held_kinds(struct page *p)
 		    why : "", why != NULL ? ": " : "",
 		    db_text(res, i, "detail"),
 		    db_text(res, i, "since"), until != NULL ?
-		    "; goes on by itself at " : "", until);
+		    "; resumes by itself at " : "", until);
 		if (!db_bool(res, i, "needs_release") &&
 		    advice_hold(reason) != NULL)
 			html_put(p, "<p>It resumes %s.</p>",

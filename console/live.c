@@ -27,8 +27,8 @@ kind_button(struct page *p, const char *kind, bool is_held)
 	if (is_held) {
 		html_form(p, "/kind");
 		html_put(p, "<input type=\"hidden\" name=\"kind\" value=\"%s\""
-		    "><button name=\"action\" value=\"release\">Go on</button>"
-		    "</form>", kind);
+		    "><button name=\"action\" "
+		    "value=\"release\">Resume</button></form>", kind);
 		return;
 	}
 	html_put(p, "<details class=\"menu\"><summary>Hold</summary>");

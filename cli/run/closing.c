@@ -143,7 +143,7 @@ advise_parked(const struct attempt *a)
 		    "the first");
 		again_print_verb(a, show);
 	}
-	(void)fprintf(stderr, "  To buy %s again and go on%s:\n", n == 1 ?
+	(void)fprintf(stderr, "  To buy %s again and continue%s:\n", n == 1 ?
 	    "it" : "them", a->own != NULL ? "" : ", with an operator's rights");
 	again_print(isatty(STDIN_FILENO) == 1 ? "--retry-parked" :
 	    "--retry-parked --yes", NULL);
@@ -158,7 +158,7 @@ advise_limit(const struct attempt *a)
 	(void)text_of(report_member(a, "limit"), "0", limit);
 	(void)num_decimal_add(limit, decimal_is_above(limit, "1") ? limit : "1",
 	    text, sizeof(text));
-	(void)fputs("  To go on under a higher limit:\n", stderr);
+	(void)fputs("  To continue under a higher limit:\n", stderr);
 	again_print("--limit", text);
 }
 
@@ -171,7 +171,7 @@ advise_refused(const struct attempt *a)
 	char		 path[TEXT_MAX];
 
 	if (has_limit && cause_of(a, "no_price").at != NULL) {
-		(void)fputs("  To go on without the limit:\n", stderr);
+		(void)fputs("  To continue without the limit:\n", stderr);
 		again_print("--limit", "none");
 	} else if (has_limit && cause_of(a, "run_limit").at != NULL)
 		advise_limit(a);

@@ -179,7 +179,7 @@ class Identity(Base):
                     for a in animals]
         self.ask(*requests("Monday", "ant", "bee", "cat"))
         err = self.ask(*requests("Friday", "bee"))[1]
-        self.assertRegex(err, r'3 earlier answers .* at system:\n +before +"<b>bee\\u001b Monday bee'
+        self.assertRegex(err, r'3 earlier responses .* at system:\n +before +"<b>bee\\u001b Monday bee'
                               r'\w+\.\.\.\n +now +"<b>bee\\u001b Friday')
         job = json.loads(self.ask(more=["--json"])[1].splitlines()[-1])["job_id"]
         url = urllib.parse.urlsplit(console)

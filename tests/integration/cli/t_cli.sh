@@ -301,7 +301,7 @@ run 0 budget --json
 json
 lines 3
 run 0 status
-out '^budget each is near its end for c-song: 4.505 EUR of 5.00 EUR; it turns never$'
+out '^budget each is near its end for c-song: 4.505 EUR of 5.00 EUR; it resets never$'
 no_out '^budget lost'
 sql "SELECT payonce.configure('h', '{\"kinds\": {}, \"budgets\": {}}')"
 
@@ -338,7 +338,7 @@ made=$(cat "$dir/out")
 is 'the customer' "$(sql "SELECT customer FROM payonce.generation_task
 	WHERE id = $made")" acme
 run 0 enqueue still --customer acme --dedupe trial --dry-run
-out "^dedupe  task $made has this key (pending): nothing new"
+out "^dedupe  task $made has this key (pending): nothing would be"
 run 0 enqueue still --dry-run --json
 json
 is 'the cost' "$(field cost)" 0.045000

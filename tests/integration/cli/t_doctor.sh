@@ -295,7 +295,7 @@ out '^ok    requests '
 park "$d" twin req-5 poll_deadline
 look 0
 out "^warn  requests .*tasks $c, $d have one request id of fal, req-5"
-out "next: see there .*payonce -c $dir/payonce.conf show $c"
+out "next: check there .*payonce -c $dir/payonce.conf show $c"
 run 0 show "$c"
 out "^  shared  *task $d has this request id, too: see"
 out "another task has the same request id: task $d of fal has it, too"
@@ -309,7 +309,7 @@ e=$(enqueue twin)
 park "$e" twin '' died_in_send_window
 run 1 resolve "$e" adopt --request-id req-5 --actor ann --note found
 err "task $c has the request id 'req-5' of fal already"
-err 'next: look again .*--force'
+err 'next: check which .*--force'
 look 0
 
 # --- CASES B22: an old snapshot pins vacuum ---------------------------------

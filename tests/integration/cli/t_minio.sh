@@ -78,8 +78,8 @@ ask enqueue image '{"prompt": "a fox"}' >/dev/null
 ask enqueue cut '{}' >/dev/null
 stored 1 1
 stored 2 12
-says 'films/a takes files'
-says 'films/a takes files'
+says 'films/a accepts uploads'
+says 'films/a accepts uploads'
 
 # --- what it refuses waits, and goes there when that is put right --------------
 key payonce:wrong

@@ -161,7 +161,7 @@ no_out adopt
 # --- without the configuration only the row speaks ---------------------------
 run 0 show "$id"
 no_out 'our id'
-out 'can be asked'
+out 'can be fetched'
 out "resolve $id adopt --request-id ID --actor"
 is 'the advice of the view' "$(sql "SELECT advice ~ 'our id'
 	FROM payonce.parked WHERE id = $id")" f
@@ -262,7 +262,7 @@ out '^3 parked tasks, at risk: \$0.10 estimated, no price known for 1'
 out "^ *$third  once "
 no_out "^ *$other "
 err 'nothing was decided'
-err 'next: with --yes'
+err 'next: --yes'
 is_untouched
 sql "UPDATE payonce.generation_task SET send_until = now() + interval '30 s'
 	WHERE id = $second"

@@ -69,7 +69,7 @@ is 'the output of the program' "$(sql "SELECT result->'output'->'x'
 
 doctor() { ask doctor | grep '^[a-z]*  *store '; }
 is 'the doctor' "$(doctor | tr -s ' ')" \
-	"ok store http://127.0.0.1:$port/films/payonce takes files"
+	"ok store http://127.0.0.1:$port/films/payonce accepts uploads"
 
 # --- the store is away: the tasks wait, whoever dies --------------------------
 touch "$top/store/away"

@@ -60,7 +60,7 @@ says '"spanId"'
 trace 1 1 --endpoint "$at/partial"
 says 'too old'
 trace 1 1 --endpoint "$at/down"
-says 'answered 503'
+says 'returned status 503'
 trace 1 1 --endpoint http://127.0.0.1:1/
 says 'check that a collector is listening'
 trace 1 999
