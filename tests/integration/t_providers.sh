@@ -15,9 +15,11 @@ say() {
 for file in "$dir"/etc/providers.d/*.conf; do
 	name=$(basename "$file" .conf)
 	tried=$(sed -n 's/^	tried *= "\(.*\)"$/\1/p' "$file")
-	grep -qF "[$name.conf](../etc/providers.d/$name.conf) | $tried |" \
-	    "$dir/doc/PROVIDERS.md" ||
-	    say "doc/PROVIDERS.md: no row of $name: $tried"
+	awk -F ' ?[|] ?' -v tried="$tried" '
+	    $2 == "vendor" { for (i = 3; i < NF; i++) if ($i == tried) n = i }
+	    n && /^[|]/ { print $n }' "$dir/doc/PROVIDERS.md" |
+	    grep -qF "[$name](../etc/providers.d/$name.conf)" ||
+	    say "doc/PROVIDERS.md: $name is not in the column \"$tried\""
 	grep -q "etc/providers.d/$name.conf" "$dir/etc/local.mk" ||
 	    say "etc/local.mk: $name.conf is not there"
 	[ "$name" = fal ] || [ "$name" = replicate ] ||
@@ -25,8 +27,8 @@ for file in "$dir"/etc/providers.d/*.conf; do
 	    say "tests/lib/vendors: no answers of $name"
 done
 # shellcheck disable=SC2013 # names have no blanks
-for name in $(sed -n 's/^|.*(\.\.\/etc\/providers\.d\/\(.*\)\.conf).*/\1/p' \
-    "$dir/doc/PROVIDERS.md"); do
+for name in $(grep -o 'providers\.d/[a-z0-9_]*\.conf' "$dir/doc/PROVIDERS.md" |
+    sed 's,.*/,,; s/\.conf$//'); do
 	[ -s "$dir/etc/providers.d/$name.conf" ] ||
 	    say "doc/PROVIDERS.md: there is no $name.conf"
 done
