@@ -254,6 +254,15 @@ begin_job(struct batch *b)
 	    refuse_unknown(b);
 }
 
+/* With this set first, most new rows are written only once. */
+static int
+announce_price(struct batch *b)
+{
+	return !b->is_half_price ? 0 : execute(b->cli, "SELECT "
+	    "payonce.batch_half_price($1, NULL, true)", 1,
+	    (const char *[]){ b->job });
+}
+
 static int
 end_job(struct batch *b, bool is_detached)
 {
@@ -275,8 +284,8 @@ enqueue(struct batch *b, bool is_detached)
 	if (output_create(b) != 0 ||
 	    attach_store(b->cli, &b->attachments) != 0 ||
 	    execute(b->cli, "BEGIN", 0, NULL) != 0 ||
-	    begin_job(b) != 0 || send_rows(b, NULL) != 0 ||
-	    end_job(b, is_detached) != 0 ||
+	    begin_job(b) != 0 || announce_price(b) != 0 ||
+	    send_rows(b, NULL) != 0 || end_job(b, is_detached) != 0 ||
 	    execute(b->cli, "COMMIT", 0, NULL) != 0)
 		return EXIT_CODE_FAILED;
 	(void)fprintf(b->cli->is_json ? stderr :

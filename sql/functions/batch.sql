@@ -216,6 +216,32 @@ BEGIN
 	RETURN NULL;
 END $$;
 
+-- Orders tasks that differ from p_like only in their numbers, keys and inputs, as
+-- add_task() would.  One statement for all takes less than half its time.
+CREATE OR REPLACE FUNCTION payonce.batch_add_alike(p_like bigint, p_ids bigint[],
+    p_keys text[], p_inputs json[]) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+DECLARE
+	t	payonce.generation_task;
+BEGIN
+	SELECT * INTO t FROM payonce.generation_task g WHERE g.id = p_like;
+	IF payonce.wants_half_price(t) THEN
+		t.files_host := 'vendor batch';
+	END IF;
+	INSERT INTO payonce.generation_task (id, kind, input, model, dedupe_key,
+	    priority, run_at, due, job_id, customer, files_host, input_json)
+	OVERRIDING SYSTEM VALUE
+	SELECT a.id, t.kind, i.input, t.model, a.key, t.priority, t.run_at, t.due,
+	    t.job_id, t.customer, t.files_host, CASE WHEN a.written::text <> i.input::text
+		THEN translate(a.written::text, E'\r\n', '')::json END
+	  FROM unnest(p_ids, p_keys, p_inputs) a(id, key, written),
+	       LATERAL (SELECT a.written::jsonb OFFSET 0) i(input);
+	INSERT INTO payonce.task_event (task_id, attempt, to_status, reason)
+	SELECT unnest(p_ids), 1, 'PENDING', 'enqueued';
+END $$;
+
 -- p_rows is an array of {line, name, identity} with "input" or "steps", and:
 --   keyed          the input that the key hashes, if it is another
 --   format         for batch_task.row_format
@@ -246,6 +272,13 @@ DECLARE
 	v_refusal	text;
 	v_refusals	text[] := '{}'::text[];
 	v_new		payonce.batch_task[] := '{}'::payonce.batch_task[];
+	v_member	text := (SELECT k.input_model FROM payonce.kind k
+			    WHERE k.kind = p_kind);
+	v_is_plain	boolean;	-- add_task() would only insert it
+	v_like		bigint;		-- the arguments of batch_add_alike()
+	v_like_ids	bigint[] := '{}'::bigint[];
+	v_like_keys	text[] := '{}'::text[];
+	v_like_inputs	json[] := '{}'::json[];
 	v_requires	text[] := ARRAY(SELECT jsonb_array_elements_text(
 			    c.rules->'requires') FROM payonce.kind k
 			    JOIN payonce.provider_chat c USING (provider)
@@ -285,8 +318,11 @@ BEGIN
 			kind := p_kind;
 			model := p_model;
 			IF v_id IS NULL AND r.skip IS NULL THEN
-				SELECT * INTO model, v_refusal
-				  FROM payonce.own_model(p_kind, p_model, input);
+				v_refusal := NULL;
+				IF input ? v_member THEN
+					SELECT * INTO model, v_refusal
+					  FROM payonce.own_model(p_kind, p_model, input);
+				END IF;
 				IF v_requires <> '{}' AND NOT input ?| v_requires THEN
 					v_refusal := format('the kind %s needs "%s" in '
 					    'each input; --prompt or --template builds it '
@@ -307,9 +343,26 @@ BEGIN
 				    AND payonce.is_lost_input(v_id, r.keyed) THEN
 					r.input := r.whole->'keyed';
 				END IF;
-				v_id := payonce.add_task(p_kind, r.input::jsonb, model,
-				    v_key, 100, NULL, p_job, NULL, p_customer, r.input,
-				    NULL);
+				v_is_plain := v_id IS NULL AND (input ? v_member) IS NOT TRUE
+				    AND jsonb_typeof(input) = 'object'
+				    AND greatest(octet_length(r.input::text),
+					octet_length(input::text)) < 1000000
+				    AND strpos(input::text, '"attachment:') = 0
+				    AND NOT input @? '$.**{60}';
+				IF v_is_plain AND v_like IS NOT NULL THEN
+					v_id := nextval('payonce.generation_task_id_seq');
+					v_like_ids := array_append(v_like_ids, v_id);
+					v_like_keys := array_append(v_like_keys, v_key);
+					v_like_inputs := array_append(v_like_inputs, r.input);
+				ELSE
+					v_id := payonce.add_task(p_kind, r.input::jsonb,
+					    model, v_key, 100, NULL, p_job, NULL,
+					    p_customer, r.input, NULL);
+					-- A task that a host has just restored is no pattern.
+					v_like := coalesce(v_like, CASE WHEN v_is_plain AND v_id
+					    = currval('payonce.generation_task_id_seq')
+					    THEN v_id END);
+				END IF;
 			END IF;
 			v_ids := ARRAY[v_id];
 		END IF;
@@ -347,6 +400,10 @@ BEGIN
 		v_line := NULL;
 		RAISE data_exception
 		    USING MESSAGE = array_to_string(v_refusals, E'\n');
+	END IF;
+	IF v_like_ids <> '{}' THEN
+		PERFORM payonce.batch_add_alike(v_like, v_like_ids, v_like_keys,
+		    v_like_inputs);
 	END IF;
 	INSERT INTO payonce.batch_task SELECT * FROM unnest(v_new)
 	ON CONFLICT (task_id) DO UPDATE SET name = EXCLUDED.name,
@@ -388,43 +445,62 @@ DECLARE
 	v_schema	jsonb;
 	v_ids		bigint[];
 	v_files		json[];
+	v_provider	text := '';
+	v_rules		jsonb;
 	t		record;
 	a		record;
 BEGIN
 	SELECT j.has_prompt IS TRUE, j.answer_schema INTO v_needed, v_schema
 	  FROM payonce.job j WHERE j.id = p_job;
-	FOREACH line IN ARRAY p_lines LOOP
-		SELECT min(b.name), array_agg(b.task_id),
+	FOR line, name, v_ids, digest, task, status, error, cost, currency IN
+	    SELECT l.line, r.*, w.*, m.* FROM unnest(p_lines) l(line), LATERAL (
+		SELECT min(b.name), array_agg(b.task_id) AS ids,
 		    sum(payonce.row_digest(b.name, g.dedupe_key))
-		  INTO name, v_ids, digest FROM payonce.batch_task b
+		  FROM payonce.batch_task b
 		  JOIN payonce.generation_task g ON g.id = b.task_id
-		 WHERE b.job_id = p_job AND b.line = batch_read.line;
-		CONTINUE WHEN v_ids IS NULL;
+		 WHERE b.job_id = p_job AND b.line = l.line) r, LATERAL (
+		SELECT g.id, g.status, CASE WHEN g.status <> 'SUCCEEDED'
+		    THEN coalesce(g.detail, g.reason) END
+		  FROM payonce.generation_task g WHERE g.id = ANY (r.ids)
+		 ORDER BY array_position('{FAILED,OUTCOME_UNKNOWN,CANCELED,RUNNING,'
+		    'SUBMITTED,PENDING,WAITING,SUCCEEDED}', g.status::text),
+		    g.id DESC LIMIT 1) w, LATERAL (
+		-- with the attempts that were retried or redone
+		SELECT CASE WHEN count(*) = count(c.spent + c.at_risk)
+			AND (min(c.currency) = max(c.currency)) IS NOT FALSE
+			THEN trim_scale(coalesce(sum(c.spent + c.at_risk), 0)) END,
+		    min(c.currency)
+		  FROM (WITH RECURSIVE try(id) AS (SELECT unnest(r.ids)
+			UNION ALL SELECT (SELECT g.id FROM payonce.generation_task g
+			    WHERE g.retried_as = try.id)
+			  FROM try WHERE try.id IS NOT NULL) TABLE try) y,
+		       LATERAL (SELECT * FROM payonce.attempt_cost o
+			WHERE o.task_id = y.id OFFSET 0) c) m
+	LOOP
 		fault := NULL;
 		value := NULL;
 		embedding := NULL;
 		response := NULL;
 		v_files := NULL;
-		SELECT g.id, g.status, CASE WHEN g.status <> 'SUCCEEDED'
-		    THEN coalesce(g.detail, g.reason) END INTO task, status, error
-		  FROM payonce.generation_task g WHERE g.id = ANY (v_ids)
-		 ORDER BY array_position('{FAILED,OUTCOME_UNKNOWN,CANCELED,RUNNING,'
-		    'SUBMITTED,PENDING,WAITING,SUCCEEDED}', g.status::text),
-		    g.id DESC LIMIT 1;
-		FOR t IN SELECT g.id, g.result, g.purged_at, coalesce(c.rules,
-			-- a local program's
-			p_rules, '{"text": ["$.text"]}') AS rules,
+		FOR t IN SELECT g.id, g.result, g.purged_at, g.provider,
 			b.fault IS NOT NULL AS was_unusable
 		      FROM payonce.generation_task g
 		      JOIN payonce.batch_task b ON b.task_id = g.id
-		      LEFT JOIN payonce.provider_chat c ON c.provider = g.provider
 		     WHERE g.id = ANY (v_ids) AND batch_read.status = 'SUCCEEDED'
 		       AND (g.step IS NULL OR NOT EXISTS (SELECT
 			FROM payonce.task_dep d WHERE d.parent = g.id
 			 AND d.child = ANY (v_ids)))
 		     ORDER BY g.step
 		LOOP
-			a := payonce.judge_answer(t.rules, t.result, v_needed, v_schema);
+			-- The stored rules are compressed; "||" expands them once.
+			IF t.provider IS DISTINCT FROM v_provider THEN
+				v_provider := t.provider;
+				v_rules := coalesce((SELECT c.rules || '{}'
+				    FROM payonce.provider_chat c WHERE c.provider = t.provider),
+				    -- a local program's
+				    p_rules, '{"text": ["$.text"]}');
+			END IF;
+			a := payonce.judge_answer(v_rules, t.result, v_needed, v_schema);
 			IF a.fault IS NOT NULL THEN
 				fault := a.fault;
 				error := a.detail;
@@ -460,17 +536,6 @@ BEGIN
 			END IF;
 		END LOOP;
 		files := array_to_json(v_files);
-		-- with the attempts that were retried or redone
-		SELECT CASE WHEN count(*) = count(c.spent + c.at_risk)
-			AND count(DISTINCT c.currency) < 2
-			THEN trim_scale(coalesce(sum(c.spent + c.at_risk), 0)) END,
-		    min(c.currency) INTO cost, currency
-		  FROM (WITH RECURSIVE try(id) AS (SELECT unnest(v_ids)
-			UNION ALL SELECT (SELECT g.id FROM payonce.generation_task g
-			    WHERE g.retried_as = try.id)
-			  FROM try WHERE try.id IS NOT NULL) TABLE try) y,
-		       LATERAL (SELECT * FROM payonce.attempt_cost o
-			WHERE o.task_id = y.id OFFSET 0) c;
 		RETURN NEXT;
 	END LOOP;
 END $$;

@@ -238,15 +238,16 @@ BEGIN
 		ELSE coalesce(t.input_json::text, t.input::text) END,
 		'parents', CASE WHEN t.sent_input IS NOT NULL
 		THEN payonce.worker_parents(t.id, t.attachments) END) ORDER BY r.n)),
-	    c.order_json::jsonb || jsonb_build_object('rows', jsonb_agg(
-		jsonb_build_object('id', t.id, 'attempt', t.attempt, 'created',
+	    left(c.order_json, -1) || ',"rows":[' || string_agg(format(
+		'{"id":%s,"attempt":%s,"created":%s,"order":%s}', t.id, t.attempt,
 		(extract(epoch FROM t.created_at) * 1000000)::bigint,
-		'order', payonce.order_json(t)::jsonb) ORDER BY r.n))
+		coalesce(payonce.order_json(t), 'null')), ',' ORDER BY r.n) || ']}'
 	  INTO c.input, c.order_json
 	  FROM payonce.vendor_batch b, payonce.rows_of(b) r
 	  JOIN payonce.generation_task t ON t.id = r.id
 	 WHERE b.carrier = c.id
-	HAVING count(*) = min(cardinality(b.tasks));
+	HAVING count(*) = (SELECT cardinality(v.tasks) FROM payonce.vendor_batch v
+	    WHERE v.carrier = c.id);
 	RETURN c;
 END $$;
 
