@@ -132,13 +132,22 @@ BEGIN
 		       parked_at = CASE l.status WHEN 'OUTCOME_UNKNOWN' THEN v_now END,
 		       finished_at = CASE WHEN l.ends THEN v_now END
 		  FROM l WHERE t.id = l.task
-		RETURNING t.id, t.attempt, l.was, t.status, t.reason, t.detail, l.ends),
+		RETURNING t.id, t.attempt, l.was, t.status, t.reason, t.detail, l.ends,
+		    t.submit_started_at, t.kind, t.provider, t.model, t.customer,
+		    t.currency, t.cost_actual),
 	ev AS (
 		INSERT INTO payonce.task_event (task_id, attempt, from_status,
 		    to_status, reason, detail, host)
 		SELECT u.id, u.attempt, u.was, u.status, coalesce(u.reason,
 		    CASE WHEN u.ends THEN 'done' ELSE 'result_saved' END), u.detail,
-		    p_host FROM upd u)
+		    p_host FROM upd u),
+	saved AS (
+		INSERT INTO payonce.spend_day (day, kind, provider, model, customer,
+		    currency, attempts, billed, unpriced, discount)
+		SELECT (u.submit_started_at AT TIME ZONE 'UTC')::date, u.kind, u.provider,
+		    u.model, u.customer, u.currency, 0, 0, 0, sum(u.cost_actual)
+		  FROM upd u WHERE u.cost_actual > 0 AND u.status <> 'OUTCOME_UNKNOWN'
+		 GROUP BY 1, 2, 3, 4, 5, 6)
 	SELECT array_agg(u.id) INTO v_ids FROM upd u WHERE u.ends;
 	PERFORM set_config('payonce.evidence', '', true);
 	IF EXISTS (SELECT FROM payonce.task_dep d WHERE d.parent = ANY (v_ids)) THEN
@@ -189,6 +198,7 @@ RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	v_ids		bigint[] := payonce.lock_rows(b);
+	v_tasks		bigint[] := b.tasks;	-- not decompressed for each line
 	v_ended		jsonb;
 	v_unrun		bigint[];
 	v_canceled	bigint[];
@@ -202,7 +212,7 @@ BEGIN
 	    array_agg(r.id) FILTER (WHERE l->>'status' = 'CANCELED')
 	  INTO v_ended, v_unrun, v_canceled
 	  FROM jsonb_array_elements(p_part->'lines') l,
-	       LATERAL (SELECT b.tasks[(l->>'n')::int]) r(id)
+	       LATERAL (SELECT v_tasks[(l->>'n')::int]) r(id)
 	 WHERE r.id = ANY (v_ids);
 	PERFORM payonce.end_rows(p_host, v_ended);
 	-- In commits that were lost, a waived host may have sent these rows again.
@@ -314,7 +324,8 @@ BEGIN
 		    FROM payonce.rows_of(b) r WHERE r.status = 'SUBMITTED'),
 		    jsonb_build_object('status', 'OUTCOME_UNKNOWN', 'reason',
 			'batch_parked', 'detail', format('its vendor batch is task %s '
-			'(%s); `payonce show %1$s` says what next', c.id, c.reason)));
+			'(%s); `payonce show %1$s` shows the next step',
+			c.id, c.reason)));
 	END IF;
 	UPDATE payonce.batch_queue q
 	   SET open_now = q.open_now + 1,

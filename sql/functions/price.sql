@@ -59,7 +59,7 @@ END $$;
 -- learn_prices() is part of add_up_spend(): averages of the last month, from
 -- three bills on.  A provider that changes a price is believed after three of the
 -- new ones: what was billed up to the last day that was a tenth away counts no
--- more.
+-- more.  A row of a vendor batch counts with its full price.
 CREATE OR REPLACE FUNCTION payonce.learn_prices() RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -68,7 +68,7 @@ BEGIN
 	WITH day AS (
 		SELECT d.kind, coalesce(d.model, '') AS model,
 		    coalesce(d.currency, 'USD') AS currency, d.day,
-		    sum(d.spent - d.estimated) AS paid,
+		    sum(d.spent - d.estimated) + coalesce(sum(d.discount), 0) AS paid,
 		    sum(d.billed) AS tasks
 		  FROM payonce.spend_day d
 		 WHERE d.day > (now() AT TIME ZONE 'UTC')::date - 30

@@ -177,10 +177,10 @@ BEGIN
 		   SET last_ms = (EXCLUDED.last_ms || d.last_ms)[:100],
 		       usual_ms = NULL)
 	INSERT INTO payonce.spend_day (day, kind, provider, model, customer,
-	    currency, attempts, billed, unpriced, spent, estimated)
+	    currency, attempts, billed, unpriced, spent, estimated, discount)
 	SELECT p.day, p.kind, p.provider, p.model, p.customer, p.currency,
 	    sum(p.attempts), sum(p.billed), sum(p.unpriced), sum(p.spent),
-	    sum(p.estimated)
+	    sum(p.estimated), sum(p.discount)
 	  FROM part p
 	 GROUP BY p.day, p.kind, p.provider, p.model, p.customer, p.currency;
 	-- three at least, or it is no rule
