@@ -348,7 +348,8 @@ take_schema(struct batch *b, struct jtext given)
 
 	if (!is_set(o, "type") && !is_set(o, "properties") &&
 	    !is_set(o, "$ref"))
-		return cli_usage(b->cli, "--schema: this is no JSON Schema, "
+		return cli_usage(b->cli, "--schema: this is not a JSON "
+		    "Schema, "
 		    "which has \"type\" and \"properties\"; try --fields");
 	b->prompt.is_strict = true;
 	close_schema(&c, o);

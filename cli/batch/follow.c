@@ -113,7 +113,7 @@ advise(struct batch *b, const struct progress *p, bool has_answers,
 		    "the rest (%zu of %zu rows)\n", b->nrows - b->members,
 		    b->nrows);
 	if (b->unusable > 0)
-		(void)printf("next: answers.jsonl has the unusable responses; "
+		(void)printf("next: answers.jsonl has the unusable answers; "
 		    "%s buys them again\n", b->prompt.text != NULL ?
 		    "--retry" : "--redo NAMES");
 	if (b->has_truncated && prompt_limit_name(b).at != NULL)

@@ -449,7 +449,7 @@ class Meaning(Case):
             ("a\n@no.png\n", ("--prompt", "{{a}}"), 1, "no.png"),
             ("a\n1\n", ("--prompt", "{{a}}", "--fields", "x:colour"), 2, "the types are"),
             ("a\n1\n", ("--prompt", "{{a}}", "--fields", "x,x"), 2, "twice"),
-            ("a\n1\n", ("--prompt", "{{a}}", "--schema", '{"x": "string"}'), 2, "no JSON Schema"),
+            ("a\n1\n", ("--prompt", "{{a}}", "--schema", '{"x": "string"}'), 2, "not a JSON Schema"),
             ("a\n1\n", ("--prompt", "{{a}}", "--set", "x"), 2, "NAME=VALUE"),
             ("a\n1\n", FIELDS, 2, "need --prompt"),
             ("a,Photo\n1,a.jpg\n", ("--prompt", "{{a}}", "--dry-run"), 0, "--attach Photo"),
