@@ -35,6 +35,7 @@ static const char *const copies[][2] = {
 	{ "find.more_if", "batch.list_more_if" },
 	{ "find.next", "batch.list_next" },
 	{ "find.page_param", "batch.list_param" },
+	{ "find.by_page", "batch.list_by_page" },
 	{ "find.retry_for", "batch.find_for" }
 };
 

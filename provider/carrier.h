@@ -50,9 +50,13 @@ int	carrier_build_remove(const struct provider *,
 
 /* Whether the list has no label, so that only results identify a batch. */
 bool	carrier_is_unlabeled(const struct provider *);
-/* Appends the ids of listed batches that have ended, each with a NUL. */
+/*
+ * Appends the ids of the ended batches that may be ours, each with a NUL, from
+ * the page of the list at url.
+ */
 int	carrier_read_list(const struct provider *, const struct task_context *,
-	    const struct answer *, struct buf *ids, bool *ret_has_open);
+	    const char *url, const struct answer *, struct find_pages *,
+	    struct buf *ids, bool *ret_has_open);
 /* What a poll says, for people; *ret_permille is -1 without a count. */
 int	carrier_read_progress(const struct provider *, const struct answer *,
 	    char *ret, size_t cap, int *ret_permille);

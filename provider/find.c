@@ -139,8 +139,8 @@ page_follow(const struct search *s, const struct view *view, const char *url,
 	if (s->is_past || (rules->more.count > 0 && !s->is_cut))
 		return 0;
 	if (rules->next.count == 0 && param != NULL && s->rows > 0)
-		rc = (next = mem_printf("%zu", pages->rows)) != NULL ? 0 :
-		    PO_ENOMEM;
+		rc = (next = mem_printf("%zu", rules->is_by_page ?
+		    pages->pages : pages->rows)) != NULL ? 0 : PO_ENOMEM;
 	else
 		rc = selectors_text(&rules->next, view, &next);
 	if (rc == PO_ENOENT || (rc == 0 && *next == '\0'))
@@ -153,6 +153,26 @@ page_follow(const struct search *s, const struct view *view, const char *url,
 	return rc == 0 && pages->next_url != NULL &&
 	    (pages->pages >= PAGES_MAX || strcmp(url, pages->next_url) == 0) ?
 	    PO_EINVAL : rc;
+}
+
+/* A list that cannot be followed ends here. */
+int
+find_next_page(const struct provider *p, const struct view *view,
+    const char *url, size_t rows, bool is_past, struct find_pages *pages)
+{
+	struct search s = { .provider = p, .rows = rows, .is_past = is_past };
+	struct rule more = { 0 };
+	int rc = predicates_any(&p->find_rules.more, view, "find.more_if",
+	    &more);
+
+	s.is_cut = more.key != NULL;
+	mem_free(pages->next_url);
+	pages->next_url = NULL;
+	pages->pages++;
+	pages->rows += rows;
+	if (rc == 0 && (rc = page_follow(&s, view, url, pages)) != 0)
+		find_pages_done(pages);
+	return rc == PO_EINVAL ? 0 : rc;
 }
 
 /* A list that grows between two pages may show one request on both. */

@@ -79,15 +79,18 @@ carrier_is_unlabeled(const struct provider *p)
 
 static int
 read_listed(const struct provider *p, const struct task_context *task,
-    const struct view *row, struct buf *ids, bool *has_open)
+    const struct view *row, struct buf *ids, bool *has_open, bool *ret_is_older)
 {
 	char	*id = NULL, *state = NULL, *time = NULL;
-	int64_t	 at = INT64_MAX;
+	int64_t	 at = 0, since, until;
 	int	 rc = selectors_text(&p->find_rules.id, row, &id);
 
-	if (selectors_text(&p->rows->batch.created, row, &time) == 0)
-		(void)time_parse(time, &at);
-	if (rc == 0 && at >= task->created_us / 1000000 - CLOCK_SKEW_S &&
+	find_window(task, &since, &until);
+	if (selectors_text(&p->rows->batch.created, row, &time) != 0 ||
+	    time_parse(time, &at) != 0)
+		at = until;
+	*ret_is_older = at < task->created_us / 1000000 - CLOCK_SKEW_S;
+	if (rc == 0 && !*ret_is_older && at <= until &&
 	    (rc = selectors_text(&p->poll_rules.status, row, &state)) == 0) {
 		if (words_have(&p->poll_rules.words[POLL_DONE], state))
 			rc = buf_put(ids, id, strlen(id) + 1);
@@ -102,12 +105,14 @@ read_listed(const struct provider *p, const struct task_context *task,
 
 int
 carrier_read_list(const struct provider *p, const struct task_context *task,
-    const struct answer *answer, struct buf *ids, bool *ret_has_open)
+    const char *url, const struct answer *answer, struct find_pages *pages,
+    struct buf *ids, bool *ret_has_open)
 {
 	struct selector_walk	 w;
 	struct view		 view, row;
 	struct buf		 clean;
-	bool			 is_header;
+	size_t			 n = 0;
+	bool			 is_header, is_older = false;
 	int			 rc = view_open(&view, answer, &clean);
 
 	if (rc == 0 && (view.body.at == NULL || p->find_rules.rows.count == 0))
@@ -115,8 +120,10 @@ carrier_read_list(const struct provider *p, const struct task_context *task,
 	if (rc == 0)
 		selector_walk_init(&w, &p->find_rules.rows.v[0], &view);
 	row = view;
-	while (rc == 0 && selector_next(&w, &row.body, &is_header))
-		rc = read_listed(p, task, &row, ids, ret_has_open);
+	for (; rc == 0 && selector_next(&w, &row.body, &is_header); n++)
+		rc = read_listed(p, task, &row, ids, ret_has_open, &is_older);
+	if (rc == 0)
+		rc = find_next_page(p, &view, url, n, is_older, pages);
 	buf_done(&clean);
 	return rc;
 }

@@ -181,6 +181,7 @@ struct find_rules {
 	struct predicates	 more;		/* the list goes on */
 	struct selectors	 next;		/* URL or cursor of a page */
 	struct words		 page_param;	/* takes the cursor or offset */
+	bool			 is_by_page;	/* the offset counts pages */
 	int64_t			 retry_ms;	/* 0: by submit.timeout */
 };
 
@@ -455,6 +456,9 @@ int	carrier_describe(const struct provider *, const struct desc *,
 /* The seconds since 1970 between which the task's request was made. */
 void	find_window(const struct task_context *, int64_t *ret_since,
 	    int64_t *ret_until);
+/* Goes on from a page with this many rows; is_past: they reach far enough. */
+int	find_next_page(const struct provider *, const struct view *,
+	    const char *url, size_t rows, bool is_past, struct find_pages *);
 /* find_uses() says whether the look-up or a match has that placeholder. */
 bool	find_uses(const struct provider *, enum place);
 

@@ -1,4 +1,5 @@
 """Vendor batches, judged by what the vendor billed and what the user got."""
+import base64
 import itertools
 import json
 import os
@@ -6,8 +7,9 @@ import pathlib
 import signal
 import subprocess
 import unittest
+import urllib.request
 
-from half_rig import KINDS, SOURCES, Site, processes
+from half_rig import KINDS, PNG, SOURCES, Site, processes
 
 site = Site("interval = 0.1 gather = 1 max_rows = 4 find_for = 2")
 vendor, numbers = site.batches, itertools.count()
@@ -35,7 +37,7 @@ class Case(unittest.TestCase):
         return out
 
     def made(self):
-        return list(vendor.all.values())[self.before:]
+        return [batch for batch in list(vendor.all.values())[self.before:] if batch.size]
 
     def tasks(self):
         return site.db.ask("""SELECT * FROM payonce.generation_task WHERE retried_as IS NULL
@@ -108,6 +110,97 @@ class Events(Case):
             site.db.execute("SELECT payonce.enqueue('slow', %s)", {"messages": [f"row:{row}"]})
         processes.wait(lambda: self.statuses() == ["SUCCEEDED"] * 3, "the tasks")
         self.assertFalse(site.at_full_price & set(self.rows))
+
+    def test_key_of_the_kind_in_the_task_api(self):
+        key = site.add_client()
+
+        def call(path, body=None, **headers):
+            try:
+                with urllib.request.urlopen(urllib.request.Request(
+                        f"http://127.0.0.1:{site.host.port}/payonce/v1{path}", body and json.dumps(body).encode(),
+                        {"Authorization": f"Bearer {key}", **headers})) as response:
+                    return json.load(response)
+            except OSError:  # The gateway has not reloaded yet.
+                return None
+
+        processes.wait(lambda: call("/tasks"), "the key to work")
+        ids = [call("/tasks", {"kind": "slow", "input": {"messages": [f"row:{row}"]}},
+                    **{"Idempotency-Key": row})["id"] for row in self.rows * 2]
+        for row, task in zip(self.rows, ids[4:], strict=True):
+            self.assertIn(f"answer to {row}", json.dumps(call(f"/tasks/{task}?wait=100")))
+        self.assertEqual([task["cost_actual"] for task in self.tasks()], [0.00175] * 4)
+        self.assertEqual(sum(batch.size for batch in self.made()), 4)
+
+    def test_estimates_are_of_the_full_price(self):
+        self.fresh(8, "learner")
+        self.batch("--limit", "2", half=False)
+        self.batch()
+        price = processes.wait(lambda: site.db.execute("SELECT payonce.add_up_spend()") or site.db.rows(
+            "SELECT * FROM payonce.estimate('learner') WHERE based_on = '8 bills'"), "the bills")
+        self.assertEqual(price[0]["cost"], 0.0035)
+        self.assertEqual(site.db.rows("SELECT attempts, spent FROM payonce.spend WHERE kind = 'learner'"),
+                         [{"attempts": 8, "spent": 0.0175}])
+
+    def test_results_with_files(self):
+        for kind in "responses", "gemini":
+            with self.subTest(kind):
+                self.fresh(3, kind)
+                self.rows[1:] = [f"{row}picture" for row in self.rows[1:]]
+                self.batch()
+                self.assert_bought_once(self.rows[:1])
+                results = site.table(self.name, "results.csv")
+                for row in self.rows[1:]:
+                    self.assertEqual((site.work / self.name / results[row]["file"]).read_bytes(), PNG)
+                    self.assertEqual(site.bills[row], 1)
+
+    def test_attachments_at_every_vendor(self):
+        (site.work / "b.png").write_bytes(PNG)
+        for kind in sorted(set(KINDS) - {"embed"}):
+            with self.subTest(kind):
+                self.fresh(2, kind)
+                (site.work / "photos.csv").write_text("name,text,photo\n" + "".join(
+                    f"{row},row:{row},@b.png\n" for row in self.rows))
+                site.host.payonce("batch", kind, site.work / "photos.csv", "--out", site.work / self.name,
+                                  "--yes", "--prompt", "{{text}} {{photo}}", "--half-price")
+                self.assert_bought_once()
+                for row in self.rows:
+                    self.assertIn(base64.b64encode(PNG).decode(), json.dumps(site.requests[row]))
+                self.assertEqual([batch.size for batch in self.made()], [2])
+
+    def test_lost_create_behind_a_page(self):
+        for kind in "chat", "claude", "gemini", "mistral", "groq":
+            with self.subTest(kind):
+                self.fresh(4, kind)
+                vendor.plans.append("buried")
+                self.finish()
+                self.assertEqual(len(self.made()), 1)
+            with vendor.lock:
+                vendor.all = {name: batch for name, batch in vendor.all.items() if batch.size}
+
+    def test_upload_of_a_refused_create_is_deleted(self):
+        earlier = set(vendor.files)
+        for kind in "chat", "gemini", "mistral", "groq":
+            with self.subTest(kind):
+                self.fresh(2, kind)
+                vendor.plans.extend(["full"] * (kind in ("gemini", "mistral")) + ["refuse"])
+                self.assertIn("the batch is refused", self.batch(status=1))
+                processes.wait(lambda: set(vendor.files) <= earlier, "the uploads to be deleted")
+
+    def test_breaker(self):
+        self.fresh(24, "fragile")
+        vendor.plans.extend(["drop"] * 6)
+        self.batch("--no-wait")
+        processes.wait(lambda: self.statuses().count("OUTCOME_UNKNOWN") >= 8 and not site.db.rows(
+            """SELECT FROM payonce.generation_task WHERE kind = 'fragile-vendor-batch'
+            AND status = 'RUNNING'"""), "the outage")
+        self.assertEqual(site.db.rows("SELECT kind, reason FROM payonce.kind_hold"),
+                         [{"kind": "fragile-vendor-batch", "reason": "breaker"}])
+        self.assertGreaterEqual(len(vendor.plans), 3)
+        self.assertIn("release fragile-vendor-batch", site.host.payonce("status", check=False)[1])
+        vendor.plans.clear()
+        site.host.payonce("release", "fragile-vendor-batch")
+        self.batch("--retry-parked")
+        self.assert_bought_once()
 
     def test_attachment_and_redo(self):
         (site.work / "a.png").write_bytes(b"\x89PNG\r\n\x1a\nxyz")
@@ -244,6 +337,7 @@ class Crashes(Case):
         self.finish()
 
     def test_row_is_canceled_before_the_mark(self):
+        earlier = set(vendor.files)
         self.arm("submit.before_mark", "stop")
         self.batch("--no-wait")
         self.await_point("submit.before_mark")
@@ -251,6 +345,7 @@ class Crashes(Case):
         os.kill(int(next((site.top / "inject").iterdir()).suffix[1:]), signal.SIGCONT)
         processes.wait(lambda: self.statuses() == ["SUCCEEDED", "CANCELED"] + ["SUCCEEDED"] * 2, "the rest")
         self.assertEqual([batch.size for batch in self.made()], [3])
+        processes.wait(lambda: set(vendor.files) <= earlier, "both uploads to be deleted")
 
 
 class Failovers(Case):
@@ -376,12 +471,16 @@ class Surroundings(Case):
 class Recordings(Case):
     """The vendor replays a recorded batch, with our ids in the place of "0" and "1"."""
 
-    def replay(self, file, kind):
+    def bodies(self, file):
         path = pathlib.Path(os.environ.get("PAYONCE_RECORDINGS", "none"), "batches", file)
         if not path.exists():
             print("SKIP: no recordings")
             return None
-        bodies = [json.loads(line)["answer"]["body"] for line in path.read_text().splitlines()]
+        return [json.loads(line)["answer"]["body"] for line in path.read_text().splitlines()]
+
+    def replay(self, file, kind):
+        if not (bodies := self.bodies(file)):
+            return None
         self.fresh(2, kind)
         self.send()
         batch, last = self.made()[0], [b for b in bodies if isinstance(b, dict)][-1]
@@ -410,6 +509,31 @@ class Recordings(Case):
                     self.assertGreater(self.tasks()[0]["cost_actual"], 0)
                     if cost:
                         self.assertAlmostEqual(self.tasks()[0]["cost_actual"] * 1e6, cost)
+
+    def test_recorded_embeddings(self):
+        if self.replay("openai-embeddings.jsonl", "embed"):
+            lines = self.bodies("openai-embeddings.jsonl")[-1].splitlines()
+            got = (site.work / self.name / "answers.jsonl").read_text().splitlines()
+            self.assertEqual([json.loads(line)["embedding"] for line in got],
+                             [json.loads(line)["response"]["body"]["data"][0]["embedding"] for line in lines])
+            self.assertAlmostEqual(self.tasks()[0]["cost_actual"] * 1e6, 6 * 0.01)
+
+    def test_recorded_cancel(self):
+        """The recording ends while the batch is "canceling", when a row may still finish."""
+        if not (bodies := self.bodies("anthropic-cancel.jsonl")):
+            return
+        self.fresh(2, "claude")
+        self.send()
+        batch = self.made()[0]
+        self.assertLessEqual(set(batch.view()), set(bodies[0]))
+        batch.recorded = bodies[0]
+        site.host.payonce("cancel", "--job", self.tasks()[0]["job_id"], check=False)
+        processes.wait(lambda: batch.state == "canceled", "the cancel")
+        batch.recorded = bodies[1]
+        processes.wait(lambda: self.carrier()["progress_note"] == "canceling", "a poll")
+        self.assertEqual(self.statuses(), ["SUBMITTED"] * 2)
+        batch.recorded = None
+        processes.wait(lambda: self.statuses() == ["SUCCEEDED", "CANCELED"], "the end")
 
 
 unittest.main()

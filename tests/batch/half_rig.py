@@ -1,4 +1,5 @@
 """A host, a primary with a standby, and a vendor with batches that bills each row's text."""
+import base64
 import collections
 import csv
 import json
@@ -16,6 +17,7 @@ from harness.server import Handler, Server
 from talker import respond
 
 SOURCES = installation.SOURCES
+PNG = b"\x89PNG\r\n\x1a\n" + bytes(range(256)) * 400
 KINDS = {"chat": ("openai_chat", "gpt-4o"), "responses": ("openai", "gpt-4o"),
          "embed": ("openai_embeddings", "text-embedding-3-small"),
          "claude": ("anthropic", "claude-sonnet-4-5"), "gemini": ("gemini", "gemini-2.5-flash"),
@@ -49,6 +51,11 @@ class Site(installation.Installation):
         self.requests[text] = request
         if batch is None:
             self.at_full_price.add(text)
+        if text.endswith("picture"):
+            return {"id": "r", "status": "completed", "usage": {"input_tokens": 10, "output_tokens": 5},
+                    "output": [{"type": "image_generation_call", "result": base64.b64encode(PNG).decode()}],
+                    "candidates": [{"finishReason": "STOP", "content": {"parts": [
+                        {"inlineData": {"mimeType": "image/png", "data": base64.b64encode(PNG).decode()}}]}}]}
         return respond(path, f"answer to {text}", "", len(self.bills))
 
     def providers(self) -> str:
@@ -60,6 +67,9 @@ class Site(installation.Installation):
             worker_path = "{self.top}/bin/payonce-worker"  providers = {{"{self.top}/providers/*.conf"}}
             {self.providers()}
             kind slow {{ provider = openai_chat model = "gpt-4o" half_price = yes }}
+            kind fragile {{ provider = openai_chat model = "gpt-4o" breaker = 2 breaker_cooldown = 0 }}
+            kind learner {{ provider = openai_chat model = "gpt-4o" }}
+            client ann {{ kinds = {{slow}} }}
             """ + "".join(f'kind {kind} {{ provider = {provider} model = "{model}" }}\n'
                           for kind, (provider, model) in KINDS.items())
 
@@ -80,6 +90,12 @@ class Site(installation.Installation):
         processes.run(self.top / "bin/payonce", "-d", self.cluster.conninfo("postgres"), "migrate")
         self.db.execute("""CREATE ROLE gateway LOGIN IN ROLE payonce_gateway;
             CREATE ROLE service LOGIN IN ROLE payonce_supervisor, payonce_operator, payonce_app""")
+
+    def add_client(self) -> str:
+        """Returns its key for the task API."""
+        key = self.host.payonce("gateway", "--add", "ann")[1].split("again: ")[1].split()[0]
+        self.host.payonce("reload")
+        return key
 
     def start_release(self, build: pathlib.Path) -> installation.Host:
         """A host of an earlier release, which serves the kind chat."""

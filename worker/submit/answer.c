@@ -386,6 +386,7 @@ submit_refused(struct submit *s, const struct outcome *o)
 		return;
 	}
 	submit_keep_outcome(s, rows[o->class].receipt, o->reason, v->error);
+	submit_discard(s);
 	report_refused(s->w, &s->job, rows[o->class].verdict, o->reason,
 	    v->error, v->refusal, v->retry_after_ms);
 }

@@ -1,7 +1,7 @@
 /*
  * identify.c - the look-up of a vendor batch that has no label.
  *
- * Each listed batch that has ended and is young enough may be ours.  The first
+ * Each listed batch that has ended and is about as old may be ours.  The first
  * line of its results tells, since every row's id begins with the carrier's.
  */
 #include "worker/submit/submit.h"
@@ -87,17 +87,24 @@ submit_identify(struct submit *s)
 	struct answer		 a = { .status = 0 };
 	int			 rc = http_answer(&s->call, &a);
 
-	buf_done(&s->candidates);
-	buf_init(&s->candidates, LIM_JSON);
-	s->has_open = false;
+	if (s->pages.pages == 0) {
+		buf_done(&s->candidates);
+		buf_init(&s->candidates, LIM_JSON);
+		s->has_open = false;
+	}
 	job_context(&s->job, s->w, &ctx);
 	if (rc == 0)
-		rc = carrier_read_list(s->w->provider, &ctx, &a, &s->candidates,
+		rc = carrier_read_list(s->w->provider, &ctx,
+		    s->call.request.url, &a, &s->pages, &s->candidates,
 		    &s->has_open);
 	mem_free(a.headers);
-	if (rc == 0) {
-		http_call_done(&s->call);
+	if (rc != 0)
+		return rc;
+	http_call_done(&s->call);
+	s->tries = 0;
+	if (s->pages.next_url != NULL)
+		submit_find(s);
+	else
 		try_next(s);
-	}
-	return rc;
+	return 0;
 }

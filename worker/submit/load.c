@@ -164,6 +164,33 @@ upload(struct submit *s, struct buf *file)
 		    s->w->provider) ? on_upload_begun : on_uploaded);
 }
 
+static void
+on_discarded(struct http_call *c, void *arg)
+{
+	(void)arg;
+	http_call_done(c);
+}
+
+/* The report does not wait for it, since a leftover file costs nothing. */
+void
+submit_discard(struct submit *s)
+{
+	struct task_context	 ctx;
+	struct request		 request = { .url = NULL };
+
+	if (!provider_is_carrier(s->w->provider) || s->http == NULL ||
+	    s->job.mode != ASSIGN_SUBMIT)
+		return;
+	job_context(&s->job, s->w, &ctx);
+	if (carrier_build_remove(s->w->provider, &ctx, &request) != 0)
+		return;
+	http_cancel(&s->removal);
+	body_init(&s->removal.body, NULL, s->job.task, s->job.attempt);
+	s->removal.on_done = on_discarded;
+	(void)http_start(s->http, HTTP_READ, &request, &s->removal);
+	request_done(&request);
+}
+
 /* payonce.dissolve() fails the listed rows, and gathers the others again. */
 static void
 give_up(struct submit *s, const char *reason, const char *detail,

@@ -123,6 +123,7 @@ submit_unsent(struct submit *s, const char *reason, const char *detail)
 {
 	submit_disarm(s);
 	submit_keep_outcome(s, RECEIPT_UNSENT, reason, detail);
+	submit_discard(s);
 	report_unsent(s->w, &s->job, reason, detail);
 	submit_reported(s);
 }

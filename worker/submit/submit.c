@@ -80,6 +80,7 @@ submit_stop(struct worker *w)
 	struct submit *s = w->state;
 
 	http_cancel(&s->call);
+	http_cancel(&s->removal);
 	submit_end(s, false);
 	receipt_close(&s->spare, true);
 	http_free(&s->http);

@@ -75,6 +75,7 @@ struct submit {
 	struct buf		 candidates;	/* identify.c: ids of batches */
 	struct buf		 first_line;	/* of one's results */
 	bool			 has_open;	/* another may yet be ours */
+	struct http_call	 removal;	/* load.c; outlives its task */
 	struct poll_verdict	 final;		/* sync: result and artifacts */
 	struct fetch		*fetch;		/* sync: from FETCHING on */
 	struct event		*ev_retry;	/* whatever is tried again */
@@ -108,6 +109,8 @@ void	submit_unprepared(struct submit *, const struct submit_verdict *,
 /* load.c */
 
 void	submit_load(struct submit *);
+/* Deletes a carrier's upload, given proof that no vendor batch uses it. */
+void	submit_discard(struct submit *);
 
 /* identify.c: goes on from the list in call, unless it returns an error */
 

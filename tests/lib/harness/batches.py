@@ -5,6 +5,8 @@ poll or listing after `seconds`, unless `is_held`.  `plans` says what becomes of
 
     lose      the create succeeds, and its response is lost
     drop      the create fails, and its response is lost
+    buried    as lose, and strangers then create more batches than fit on a page of the list
+    refuse    the create gets a 400
     full      the queue has no room
     expire    only every other row runs
     omit      the first row is billed, and has no line
@@ -35,6 +37,9 @@ STATES = {
     "gemini": {"open": "BATCH_STATE_RUNNING", "done": "BATCH_STATE_SUCCEEDED",
                "expired": "BATCH_STATE_EXPIRED", "canceled": "BATCH_STATE_CANCELLED"},
 }
+# The parameters of a list's page size and position.
+PAGING = {"openai": ("limit", "after"), "anthropic": ("limit", "after_id"), "groq": ("", "cursor"),
+          "mistral": ("page_size", "page"), "gemini": ("pageSize", "pageToken")}
 
 
 class Batch:
@@ -44,6 +49,7 @@ class Batch:
         self.created, self.state, self.plan, self.size = time.time(), "open", "", len(lines)
         self.number = number
         self.headers: Any = None
+        self.recorded: Json | None = None  # replaces its view
         self.faults: list[Json] = []
         self.output: list[str] = []
         self.errors: list[str] = []
@@ -52,6 +58,8 @@ class Batch:
         return f"{name}{self.number}" if lines else None
 
     def view(self) -> Json:
+        if self.recorded:
+            return self.recorded | {"id": self.id}
         stamp = datetime.datetime.fromtimestamp(self.created, datetime.UTC).isoformat()
         is_open, good, bad = self.state == "open", len(self.output), len(self.errors)
         if self.api == "anthropic":
@@ -130,6 +138,8 @@ class Batches:
         plan = self.plans.popleft() if self.plans else ""
         if plan == "drop":
             return LOST
+        if plan == "refuse":
+            return 400, {}, {"error": {"type": "invalid_request_error", "message": "the batch is refused"}}
         if plan == "full" and api != "openai":
             return 429, {"Retry-After": "1"}, {"error": {"type": "rate_limit_error", "message": "full"}}
         if api == "anthropic":
@@ -149,17 +159,32 @@ class Batches:
                 batch.faults = [{"code": "token_limit_exceeded", "line": None, "message": "full"}]
             batch.state = "failed" if batch.faults else "open"
         self.all[batch.id] = batch
-        return LOST if plan == "lose" else (200, {}, accepted)
+        if plan == "buried":
+            self.add_strangers(api, 1001 if api == "anthropic" else 201)
+        return LOST if plan in ("lose", "buried") else (200, {}, accepted)
+
+    def add_strangers(self, api: str, count: int) -> None:
+        for n in range(count):
+            batch = Batch(api, next(self.numbers), {"batch": {}} if api == "gemini" else {}, [], "")
+            batch.add_line("theirs-1", None, "expired")
+            batch.state, batch.created = "done", batch.created + 7200 * (n > 2)
+            self.all[batch.id] = batch
 
     def listing(self, api: str, query: dict[str, str]) -> Reply:
-        views = [self.look(b) for b in reversed(self.all.values()) if b.api == api]
+        ids = [b.id for b in reversed(self.all.values()) if b.api == api]
+        # Groq has OpenAI's URL, but takes no limit.
+        dialect = "groq" if api == "openai" and "limit" not in query else api
+        size_key, cursor_key = PAGING[dialect]
+        size, cursor = int(query.get(size_key, 20)), query.get(cursor_key)
+        start = 0 if not cursor else int(cursor) * size if api == "mistral" else ids.index(cursor) + 1
+        page = [self.look(self.all[name]) for name in ids[start:start + size]]
+        last = ids[start + size - 1] if start + size < len(ids) else None
         if api == "gemini":
-            return 200, {}, {"operations": views}
-        ids = [view["id"] for view in views]
-        start = ids.index(query["after"]) + 1 if "after" in query else 0
-        page = views[start:start + int(query.get("limit", 100))]
-        return 200, {}, {"object": "list", "data": page, "has_more": start + len(page) < len(views),
-                         "last_id": page[-1]["id"] if page else None}
+            return 200, {}, {"operations": page} | ({"nextPageToken": last} if last else {})
+        return 200, {}, {"object": "list", "data": page} | (
+            {"paging": {"next_cursor": last} if last else {}} if dialect == "groq" else
+            {"total": len(ids)} if api == "mistral" else
+            {"has_more": bool(last), "last_id": page[-1]["id"] if page else None})
 
     def upload(self, method: str, path: str, headers: Any, body: bytes, origin: str) -> Reply | None:
         if path == "/upload/v1beta/files" and headers["X-Goog-Upload-Command"] == "start":
