@@ -20,28 +20,62 @@
 #include "gateway/call.h"
 #include "provider/identity.h"
 
-enum { LABEL_MAX = 128 };
+enum { LABEL_MAX = 128, FEW_MEMBERS = 16, PENDING_MAX = 512 };
 
 struct member {
 	struct jtext	 key, value;
 };
 
+/* A keyed call in a run has two identities, which one walk makes together. */
 struct walk {
-	struct evp_md_ctx_st	*sum;
-	const struct provider	*labels;	/* NULL: they count */
+	struct evp_md_ctx_st	*sum;		/* NULL: not wanted */
+	struct evp_md_ctx_st	*run_sum;	/* likewise; it omits labels */
+	const struct provider	*labels;
+	bool			 is_in_label;
 	bool			 is_in_conversation;
+	size_t			 pending_len;
+	char			 pending[PENDING_MAX];
 };
+
+static void
+digest(const struct walk *w, const char *data, size_t len)
+{
+	if (w->sum != NULL)
+		sha256_add(w->sum, data, len);
+	if (w->run_sum != NULL && !w->is_in_label)
+		sha256_add(w->run_sum, data, len);
+}
+
+static void
+flush(struct walk *w)
+{
+	digest(w, w->pending, w->pending_len);
+	w->pending_len = 0;
+}
+
+/* Most pieces have a few bytes, and a call of libcrypto costs more. */
+static void
+add(struct walk *w, const char *data, size_t len)
+{
+	if (len > PENDING_MAX - w->pending_len) {
+		flush(w);
+		digest(w, data, len);
+	} else if (len > 0) {
+		memcpy(w->pending + w->pending_len, data, len);
+		w->pending_len += len;
+	}
+}
 
 static void
 add_text(struct walk *w, const char *text)
 {
-	sha256_add(w->sum, text, strlen(text) + 1);
+	add(w, text, strlen(text) + 1);
 }
 
 static void
 add_json(struct walk *w, struct jtext v)
 {
-	sha256_add(w->sum, v.at, v.len);
+	add(w, v.at, v.len);
 }
 
 /* Repeated keys keep their order. */
@@ -122,10 +156,19 @@ static int	add_sorted(struct walk *, struct jtext, const char *path,
 static int
 add_member(struct walk *w, struct member m, const char *path, bool is_top)
 {
-	char	 own[LABEL_MAX] = "";
+	char	 own[LABEL_MAX];
+	int	 rc = 0;
 
-	if (path != NULL && is_label(w, path, m, own))
-		return 0;
+	own[0] = '\0';
+	if (path != NULL && is_label(w, path, m, own)) {
+		flush(w);
+		w->is_in_label = true;
+		if (w->sum != NULL)
+			rc = add_member(w, m, NULL, is_top);
+		flush(w);
+		w->is_in_label = false;
+		return rc;
+	}
 	if (is_top)
 		w->is_in_conversation = is_conversation(m);
 	add_json(w, m.key);
@@ -136,26 +179,38 @@ add_member(struct walk *w, struct member m, const char *path, bool is_top)
 	return 0;
 }
 
+/* Returns the number of members, also if the list has space for fewer. */
+static size_t
+list_members(struct jtext object, struct member *list, size_t max)
+{
+	struct jtext_iter	 it;
+	struct member		 m;
+	size_t			 n = 0;
+
+	for (jtext_iter_init(&it, object); jtext_iter_next(&it, &m.key,
+	    &m.value); n++)
+		if (n < max)
+			list[n] = m;
+	return n;
+}
+
 static int
 add_object(struct walk *w, struct jtext object, const char *path, bool is_top)
 {
-	struct jtext_iter	 it;
-	struct member		 m, *list;
-	size_t			 n = 0;
-	int			 rc = 0;
+	struct member	 few[FEW_MEMBERS], *list = few;
+	const size_t	 n = list_members(object, few, FEW_MEMBERS);
+	int		 rc = 0;
 
-	for (jtext_iter_init(&it, object); jtext_iter_next(&it, &m.key,
-	    &m.value);)
-		n++;
-	if ((list = mem_array(n + 1, sizeof(*list))) == NULL)
-		return PO_ENOMEM;
-	jtext_iter_init(&it, object);
-	for (size_t i = 0; i < n; i++)
-		(void)jtext_iter_next(&it, &list[i].key, &list[i].value);
+	if (n > FEW_MEMBERS) {
+		if ((list = mem_array(n, sizeof(*list))) == NULL)
+			return PO_ENOMEM;
+		(void)list_members(object, list, n);
+	}
 	qsort(list, n, sizeof(*list), compare_members);
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = add_member(w, list[i], path, is_top);
-	mem_free(list);
+	if (list != few)
+		mem_free(list);
 	return rc;
 }
 
@@ -170,16 +225,16 @@ add_sorted(struct walk *w, struct jtext v, const char *path, bool is_top)
 	int			 rc = 0;
 
 	if (jtext_type(v) == JTEXT_OBJECT) {
-		sha256_add(w->sum, "{", 1);
+		add(w, "{", 1);
 		rc = add_object(w, v, path, is_top);
 	} else if (jtext_type(v) == JTEXT_ARRAY) {
-		sha256_add(w->sum, "[", 1);
+		add(w, "[", 1);
 		for (jtext_iter_init(&it, v); rc == 0 &&
 		    jtext_iter_next(&it, NULL, &v);)
 			rc = add_sorted(w, v, NULL, false);
 	} else
 		add_json(w, v);
-	sha256_add(w->sum, ",", 1);
+	add(w, ",", 1);
 	return rc;
 }
 
@@ -223,8 +278,8 @@ add_headers(struct walk *w, const struct call *c)
 	qsort((void *)list, n, sizeof(void *), compare_headers);
 	for (size_t i = 0; i < n; i++) {
 		for (const char *at = list[i]->key; *at != '\0'; at++)
-			sha256_add(w->sum, &(char){ (char)(*at | 0x20) }, 1);
-		sha256_add(w->sum, ":", 1);
+			add(w, &(char){ (char)(*at | 0x20) }, 1);
+		add(w, ":", 1);
 		add_text(w, list[i]->value);
 	}
 	mem_free((void *)list);
@@ -232,36 +287,41 @@ add_headers(struct walk *w, const struct call *c)
 }
 
 static int
-begin(struct walk *w, const struct call *c)
+begin(struct walk *w, const struct call *c, bool has_sum, bool has_run_sum)
 {
-	const int	 rc = sha256_new(&w->sum);
+	int	 rc = has_sum ? sha256_new(&w->sum) : 0;
 
-	if (rc == 0) {
-		add_text(w, c->client);
-		add_text(w, c->route.bare);
-	}
+	if (rc == 0 && has_run_sum)
+		rc = sha256_new(&w->run_sum);
+	add_text(w, c->client);
+	add_text(w, c->route.bare);
 	return rc;
 }
 
 static int
-end(struct walk *w, int rc, char ret[SHA256_TEXT])
+end(struct walk *w, int rc, char *ret, char *ret_run)
 {
-	if (rc == 0)
-		return sha256_end(&w->sum, ret);
+	flush(w);
+	if (rc == 0 && ret != NULL)
+		rc = sha256_end(&w->sum, ret);
+	if (rc == 0 && ret_run != NULL)
+		rc = sha256_end(&w->run_sum, ret_run);
 	sha256_free(&w->sum);
+	sha256_free(&w->run_sum);
 	return rc;
 }
 
+/* ret gets the identity outside a run, ret_run that in one; one may be NULL. */
 static int
-make_identity(const struct call *c, bool is_of_run, char ret[SHA256_TEXT])
+make_identities(const struct call *c, char *ret, char *ret_run)
 {
-	struct walk	 w = { .labels = is_of_run ? c->route.provider : NULL };
-	int		 rc = begin(&w, c);
+	struct walk	 w = { .labels = c->route.provider };
+	int		 rc = begin(&w, c, ret != NULL, ret_run != NULL);
 
 	if (rc == 0 && (rc = add_sorted(&w, jtext_of(&c->order.body),
-	    is_of_run ? "" : NULL, true)) == 0)
+	    ret_run != NULL ? "" : NULL, true)) == 0)
 		rc = add_headers(&w, c);
-	return end(&w, rc, ret);
+	return end(&w, rc, ret, ret_run);
 }
 
 /* A run's print sorts the conversation, and nothing else. */
@@ -290,7 +350,7 @@ make_print(const struct call *c, bool is_of_run, char ret[SHA256_TEXT])
 	const struct jtext	 body = jtext_of(&c->order.body);
 	const struct evkeyval	*h;
 	struct walk		 w = { .labels = NULL };
-	int			 rc = begin(&w, c);
+	int			 rc = begin(&w, c, true, false);
 
 	if (rc != 0)
 		return rc;
@@ -302,7 +362,7 @@ make_print(const struct call *c, bool is_of_run, char ret[SHA256_TEXT])
 	    next)
 		if (always_counts(h->key))
 			add_text(&w, h->value);
-	return end(&w, rc, ret);
+	return end(&w, rc, ret, NULL);
 }
 
 int
@@ -310,15 +370,17 @@ identity_compute(struct call *c)
 {
 	struct order	*o = &c->order;
 	struct run_call	*r = &c->run;
-	int		 rc = 0;
-
-	if (r->name[0] != '\0' && (rc = make_print(c, true, r->print)) == 0)
-		rc = make_identity(c, true, r->identity);
+	const bool	 is_of_run = r->name[0] != '\0';
 	/* A caller's own key must still match outside the run. */
-	if (r->name[0] != '\0' && o->key == NULL) {
-		memcpy(o->print, r->print, sizeof(o->print));
-		memcpy(o->identity, r->identity, sizeof(o->identity));
-	} else if (rc == 0 && (rc = make_print(c, false, o->print)) == 0)
-		rc = make_identity(c, false, o->identity);
+	const bool	 is_plain = !is_of_run || o->key != NULL;
+	int		 rc = make_identities(c, is_plain ? o->identity : NULL,
+			    is_of_run ? r->identity : NULL);
+
+	if (rc == 0 && is_of_run)
+		rc = make_print(c, true, r->print);
+	if (is_plain)
+		return rc != 0 ? rc : make_print(c, false, o->print);
+	memcpy(o->print, r->print, sizeof(o->print));
+	memcpy(o->identity, r->identity, sizeof(o->identity));
 	return rc;
 }
