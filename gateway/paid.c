@@ -213,7 +213,7 @@ paid_update(struct call *c, const PGresult *res, int row)
 		replay_pump(c);
 		return;
 	}
-	/* A task number that has been written cannot be withdrawn. */
+	/* If it left during the poll, its number can still be withdrawn. */
 	if (is_detached)
 		caller_probe(&c->caller);
 	if (!caller_is_open(&c->caller))

@@ -46,6 +46,7 @@ is_undelivered(const struct call *c)
 	return c->caller.state == CALLER_UNDELIVERED;
 }
 
+/* A poll whose reply is outstanding or lost may have detached such a call. */
 static bool
 is_withdrawn(const struct call *c)
 {
@@ -275,6 +276,10 @@ roster_polls(struct gateway *g)
 	struct buf	 due, async, held;
 	struct call	*c;
 
+	/*
+	 * A caller may have left while the gateway was stalled.  If its call
+	 * were detached and the gateway then died, it would be bought.
+	 */
 	TAILQ_FOREACH(c, &g->calls, entry)
 		if (is_detachable(c))
 			caller_probe(&c->caller);
