@@ -69,7 +69,8 @@ SELECT c.job_id, c.attempt, t.id AS task_id, NOT c.is_buyer AS is_replay,
 	c.n)
  WHERE (c.is_buyer OR c.is_received OR c.token IS NOT NULL)
    AND (t.submit_started_at IS NOT NULL
-    OR (t.finished_at IS NULL AND t.reason IS DISTINCT FROM 'budget'));
+    OR (t.finished_at IS NULL AND coalesce(t.reason, '') NOT IN ('budget',
+	'connect_failed', 'connect_timeout', 'resolve_failed', 'tls_failed')));
 
 -- The number of the run with this key, which is created if need be.
 CREATE OR REPLACE FUNCTION payonce.run_job(p_run text) RETURNS bigint

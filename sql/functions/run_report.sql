@@ -143,6 +143,7 @@ BEGIN
 END $$;
 
 -- Whether a task's last try ended before it had a connection to the provider.
+-- The view run_use has the same list, since its readers may not execute this.
 CREATE OR REPLACE FUNCTION payonce.is_unreached(p_reason text) RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$
 	SELECT coalesce(p_reason IN ('connect_failed', 'connect_timeout',
@@ -163,16 +164,14 @@ BEGIN
 		    t.cost_actual IS NULL AS is_estimate, p.lost, p.at_risk,
 		    CASE WHEN t.status = 'OUTCOME_UNKNOWN' THEN 'at_risk'
 			WHEN c.is_buyer OR p.lost > 0 THEN 'spent'
-			-- An operator requeued it between two attempts: it is new
-			-- to the first attempt that gets it.
-			WHEN t.attempt > 1 AND EXISTS (
-			    SELECT FROM payonce.past_attempt q
-			     WHERE q.task_id = t.id AND q.action = 'requeue')
-			 AND NOT EXISTS (
-			    SELECT FROM payonce.run_attempt e
-			      JOIN payonce.run_call o USING (job_id, attempt)
-			     WHERE e.job_id = p_job AND e.began_at < a.began_at
-			       AND o.print = c.print AND o.n = c.n
+			-- It was requeued before this attempt began, so it is new
+			-- unless an earlier one got it.  One without a PUT has no time.
+			WHEN p.requeues > 0 AND NOT EXISTS (
+			    SELECT FROM payonce.run_call o
+			      LEFT JOIN payonce.run_attempt e USING (job_id, attempt)
+			     WHERE o.job_id = p_job AND o.print = c.print AND o.n = c.n
+			       AND o.attempt <> c.attempt
+			       AND (e.began_at < a.began_at) IS NOT FALSE
 			       AND o.is_received AND NOT o.got_error)
 			THEN 'spent'
 			ELSE 'saved' END AS class
@@ -182,12 +181,14 @@ BEGIN
 			j.dedupe_key, c.print COLLATE "default", c.n)
 		  LEFT JOIN payonce.run_attempt a
 		    ON a.attempt = c.attempt AND a.job_id = c.job_id
-		 CROSS JOIN LATERAL (SELECT count(*) AS lost,
-			sum(coalesce(p.cost_actual, p.cost_estimated)) AS at_risk
-			  FROM payonce.past_attempt p
+		 CROSS JOIN LATERAL (SELECT count(*) AS requeues,
+			count(*) FILTER (WHERE o.is_own) AS lost,
+			sum(coalesce(p.cost_actual, p.cost_estimated))
+			    FILTER (WHERE o.is_own) AS at_risk
+			  FROM payonce.past_attempt p, LATERAL (SELECT c.is_buyer
+				OR p.superseded_at >= a.began_at) o(is_own)
 			 WHERE t.attempt > 1 AND p.task_id = t.id
-			   AND p.action = 'requeue'
-			   AND (c.is_buyer OR p.superseded_at >= a.began_at)) p
+			   AND p.action = 'requeue') p
 		 WHERE c.job_id = p_job AND c.attempt = p_attempt
 		   AND (c.is_buyer OR c.is_received OR c.token IS NOT NULL
 		    OR c.task_id = t.id OR t.status = 'OUTCOME_UNKNOWN')
@@ -213,7 +214,7 @@ BEGIN
 	  INTO body, is_running FROM touched u;
 END $$;
 
--- Why calls of a run have been queued for over a second: 'connection',
+-- Why calls of a run have been queued for half a second: 'connection',
 -- 'reservation', 'slot' or NULL.  "+ 0" keeps the plan off the job's index.
 CREATE OR REPLACE FUNCTION payonce.run_waiting(p_job bigint) RETURNS jsonb
 LANGUAGE plpgsql SECURITY DEFINER

@@ -124,6 +124,48 @@ class Runs(unittest.TestCase):
         self.assertNotEqual(self.ask(None, "held"), self.ask("b", "held"))
         self.assertEqual(len(self.charges), 2)
 
+    def test_stored_digests_never_change(self):
+        """These are the digests of 0.4.1, by which its calls are found."""
+        body = {"model": "gpt-4o-mini", "prompt_cache_key": "a label", "client_metadata": {"b": 1, "a": 2},
+                "metadata": {key: [key * 40] for key in "qwertyuiopasdfghjklz"},
+                "tools": [{"type": "function", "function": {"name": "f", "parameters": {"z": 1, "a": {}}}}],
+                "messages": [{"role": "user", "content": "tag0 " + "long " * 200, "parameters": {"z": 1, "a": 2}}]}
+        found = []
+        for prefix, key in ("", None), ("/run/unkeyed/a", None), ("/run/keyed/a", "pinned"):
+            response = call(prefix + CHAT, body, {"OpenAI-Project": "p", "OpenAI-Beta": "b"} | (
+                {"idempotency-key": key} if key else {}))
+            found += [tuple(row.values()) for row in site.db.ask(
+                """SELECT left(c.fingerprint, 16) AS a, left(c.identity, 16) AS b,
+                    left(payonce.run_print_of(t.dedupe_key), 16) AS c
+                FROM payonce.call c JOIN payonce.generation_task t ON t.id = c.task_id WHERE t.id = %s""",
+                int(response.headers["x-payonce-task"]))]
+        self.assertEqual(found, [("b7086c80c8817d78", "32aee3c6b722bd43", None),
+                                 ("3c1d82802a14da39", "873826048ed520e8", "5df7baf44b72d950"),
+                                 ("b7086c80c8817d78", "32aee3c6b722bd43", "5df7baf44b72d950")])
+
+    def test_a_requeued_call_is_bought_by_the_first_attempt_that_gets_it(self):
+        till.errors[self.tag].append((500, "server_error"))
+        task = receive(self.start("a")).headers["x-payonce-task"]
+        self.settle()
+        north.payonce("resolve", task, "requeue", "--actor", "me", "--note", "again")
+        for attempt, counts in ("b", (0, 1)), ("c", (1, 0)):
+            self.ask(attempt)
+            report = self.report(attempt)
+            self.assertEqual((report["replayed"], report["bought"]), counts)
+
+    def test_the_view_and_the_report_agree_on_unsent_calls(self):
+        task = int(receive(self.start("a")).headers["x-payonce-task"])
+        self.settle()
+        for reason, count in ("claimed", 1), ("budget", 0), ("connect_failed", 0), (
+                "connect_timeout", 0), ("resolve_failed", 0), ("tls_failed", 0):
+            site.db.execute(f"""SET LOCAL session_replication_role = replica;
+                UPDATE payonce.generation_task SET status = 'PENDING', reason = '{reason}', due = false,
+                    run_at = now() + '1 day', submit_started_at = NULL, finished_at = NULL, result = NULL,
+                    remote_request_id = NULL, cost_actual = NULL WHERE id = {task}""")
+            uses = site.db.ask("SELECT task_id FROM payonce.run_use WHERE task_id = %s", task)
+            self.assertEqual((len(uses), self.report("a", "")["bought"]), (count, count), reason)
+        north.payonce("cancel", task)
+
     def test_the_prefix_is_optional(self):
         body = {"model": "gpt-4o-mini", "messages": [{"role": "user", "content": self.tag}]}
         self.assertEqual(call(f"/run/{self.tag}/a{CHAT}", body).body,
