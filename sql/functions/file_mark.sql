@@ -22,6 +22,7 @@ BEGIN
 		'strict $.** ? (@ starts with $mark)',
 		jsonb_build_object('mark', payonce.file_mark())) s,
 		substr(s #>> '{}', length(payonce.file_mark()) + 1) f(path)
-	    WHERE substring(f.path FROM '/artifacts/(\d[\d.]*/.*)')
-		~ format('^%s[.]\d+/answer[.]\w+$', p_task) LIMIT 1);
+	    -- locate_artifact()
+	    WHERE substring(f.path FROM '/artifacts/((?=[0-9]*[.])[0-9.]{3,}/.*)')
+		~ format('^%s[.][0-9]+/answer[.][A-Za-z0-9_]+$', p_task) LIMIT 1);
 END $$;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/mem.h"
+#include "common/statedir/locate.h"
 #include "sql/migrate.h"
 #include "tests/integration/sql/sqltask.h"
 #include "tests/lib/pgtest.h"
@@ -465,6 +466,42 @@ START_TEST(an_encoding_that_lacks_letters)
 }
 END_TEST
 
+START_TEST(c_and_sql_find_the_same_response_file)
+{
+	static const struct {
+		const char	*path;
+		bool		 is_found;
+	} cases[] = {
+		{ "/s/artifacts/7.1/answer.json", true },
+		{ "/artifacts/s/artifacts/7.12/answer.mp3", true },
+		{ "/artifacts/2026/artifacts/7.1/answer.json", true },
+		{ "/s/artifacts/8.1/artifacts/7.1/answer.json", false },
+		{ "/s/artifacts/8.1/../artifacts/7.1/answer.json", false },
+		{ "/s/artifacts/77.1/answer.json", false },
+		{ "/s/artifacts/7./answer.json", false },
+		{ "/s/artifacts/7.1.1/answer.json", false },
+		{ "/s/artifacts/7.1/answer.", false },
+		{ "/s/artifacts/7.1/answer.json and more", false },
+		{ "/s/artifacts/7.1/answer.d/a", false },
+		{ "/s/7.1/answer.json", false }
+	};
+	PGconn	*db = sqltask_new_db();
+	char	*json;
+
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		json = mem_printf("[\"" ARTIFACT_MARK "%s\"]", cases[i].path);
+		ck_assert_msg((locate_response((struct jtext){ json,
+		    strlen(json) }, 7, 0).at != NULL) == cases[i].is_found,
+		    "C: %s", json);
+		ck_assert_msg(pgtest_int(db, "SELECT count("
+		    "payonce.response_file('%s', 7))", json) ==
+		    cases[i].is_found, "SQL: %s", json);
+		mem_free(json);
+	}
+	PQfinish(db);
+}
+END_TEST
+
 int
 main(int argc, char **argv)
 {
@@ -486,5 +523,6 @@ main(int argc, char **argv)
 	tcase_add_test(tc, few_are_planned_at_each_call);
 	tcase_add_test(tc, settings_tell_what_is_unsafe);
 	tcase_add_test(tc, an_encoding_that_lacks_letters);
+	tcase_add_test(tc, c_and_sql_find_the_same_response_file);
 	return suite_run(suite);
 }
