@@ -12,8 +12,10 @@
 #include "common/report/spend.h"
 #include "common/buf.h"
 #include "common/conf/conf.h"
+#include "common/log.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "provider/carrier.h"
 #include "provider/forward.h"
 #include "provider/provider.h"
 #include "sql/queries.h"
@@ -286,6 +288,42 @@ nothing(struct page *p)
 	PQclear(res);
 }
 
+/* Lists a provider if a task's look-up window changes can_search(). */
+static void
+put_if_windowed(const struct page *p, const char *provider, const char *suffix,
+    struct buf *names)
+{
+	const struct conf_provider	*c;
+	char				*name = mem_printf("%s%s", provider,
+					    suffix);
+
+	if (name == NULL || ((c = conf_find_provider(p->console->conf, name)) !=
+	    NULL && forward_is_listed(c->provider, true) !=
+	    forward_is_listed(c->provider, false) && takes_ids(p, name) &&
+	    buf_printf(names, "%s ", name) != 0))
+		fatalx("no memory for the list of providers");
+	mem_free(name);
+}
+
+static PGresult *
+query_groups(struct page *p)
+{
+	const struct conf	*conf = p->console->conf;
+	PGresult		*res;
+	struct buf		 names;
+
+	buf_init(&names, IDS_MAX);
+	for (size_t i = 0; i < conf->nproviders; i++) {
+		put_if_windowed(p, conf->providers[i].desc->name, "", &names);
+		put_if_windowed(p, conf->providers[i].desc->name,
+		    CARRIER_PROVIDER, &names);
+	}
+	res = html_query(p, sql_parked_groups, 1,
+	    (const char *[]){ buf_text(&names) });
+	buf_done(&names);
+	return res;
+}
+
 int
 decide_page(struct page *p)
 {
@@ -294,8 +332,7 @@ decide_page(struct page *p)
 
 	html_begin(p, "/", "Decide");
 	held_kinds(p);
-	if ((res = html_query(p, sql_parked_groups, 0, NULL)) != NULL &&
-	    PQntuples(res) == 0)
+	if ((res = query_groups(p)) != NULL && PQntuples(res) == 0)
 		nothing(p);
 	for (i = 0; i < PQntuples(res); i += count) {
 		count = (int)db_i64(res, i, "tasks", 1);

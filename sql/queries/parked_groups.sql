@@ -1,5 +1,6 @@
 -- The first 2000 parked tasks, in groups that one decision can cover.  A group
--- ends where an hour passed without a task.
+-- ends where an hour passed without a task.  $1: the providers that can search
+-- only for tasks with a look-up window, separated by spaces.
 SELECT s.*, count(*) OVER g AS tasks,
     row_number() OVER
     (PARTITION BY kind, provider, reason, form, currency, part ORDER BY id)
@@ -34,8 +35,11 @@ FROM (
         FROM payonce.generation_task t,
             LATERAL (
                 SELECT (t.result IS NULL)::int +
-                    (t.remote_request_id IS NULL)::int + 3 *
-                    (t.lookup_until IS NULL)::int AS form) f
+                    (t.remote_request_id IS NULL)::int + coalesce(
+                        num_nulls(
+                            t.result, t.remote_request_id, t.lookup_until) = 3
+                        AND t.provider = ANY (string_to_array($1, ' ')),
+                        false)::int AS form) f
         WHERE t.status = 'OUTCOME_UNKNOWN'
         ORDER BY t.id
         LIMIT 2000) p) s

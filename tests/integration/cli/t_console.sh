@@ -347,6 +347,31 @@ lacks 'value="found"'
 get /task/82 -u "$ann"
 has 'Resolve it'
 
+# --- a look-up window divides a group only if it changes the advice -----------
+sql "SELECT payonce.enqueue('picture', '{\"prompt\": \"lost\", \"mock\":
+	{\"submit\": \"drop_after_read\"}}')" >/dev/null
+wait_for 60 all_parked 2
+forge() { sql "SET session_replication_role = replica;
+	UPDATE payonce.generation_task SET $1"; }
+forge 'lookup_until = now() WHERE id = 82'
+get / -u "$ann"
+has '2 × picture'
+end_console
+cat >>"$dir/payonce.conf" <<'END'
+provider stored {
+	base = "http://127.0.0.1:9"
+	submit { url = '/x' body = '{"tag": "{own}"}' accept = {200} id = {"/id"} }
+	poll { url = '/x/{id}' status = {"/status"} done = {done} }
+	find { url = '/x?tag={own}' rows = '/x/*' id = {"/id"}
+	       match = {'/tag={own}'} keep = 600 }
+}
+END
+begin_console
+forge "provider = 'stored' WHERE id >= 82"
+get / -u "$ann"
+lacks '2 × picture'
+is 'the groups with a search' "$(grep -o 'Search stored first' "$top/page" | wc -l)" 1
+
 end_console
 down
 echo "$checks checks, $failures failed"
