@@ -3,6 +3,7 @@
  * supervisor, and the mock provider.  The verdict is the ledger's count.
  */
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include <arpa/inet.h>
@@ -17,6 +18,7 @@
 #include "common/fdutil.h"
 #include "common/mono.h"
 #include "common/process/exitcodes.h"
+#include "common/statedir/bodies.h"
 #include "tests/integration/worker/boss.h"
 #include "tests/lib/mock.h"
 #include "tests/unit/suite.h"
@@ -371,6 +373,74 @@ START_TEST(test_dead_man)
 }
 END_TEST
 
+/* Assigns a gateway call whose body is in a file, as a large one is. */
+static void
+assign_large(size_t size)
+{
+	/* "W 0123 - POST /fal/fal-ai/flux/dev", and an empty line */
+	static const char envelope[] =
+	    "VyAwMTIzIC0gUE9TVCAvZmFsL2ZhbC1haS9mbHV4L2RldgoK";
+	char path[160];
+	struct msg_assign m = { .task = 1, .attempt = 1, .token = 5,
+	    .mode = ASSIGN_SUBMIT, .model = mp_str("fal-ai/flux/dev"),
+	    .deadline_ns = (uint64_t)mono_add_ms(mono_now(), boss.left_ms).ns,
+	    .request = mp_str(envelope), .body_len = size };
+	int fd = -1;
+
+	(void)snprintf(path, sizeof(path), "%s/" BODIES_DIR "/1",
+	    boss.state_dir);
+	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	ck_assert_int_eq(pwrite(fd, "{}", 2, (off_t)size), 2);
+	fd_close(&fd);
+	m.body = mp_str(path);
+	ck_assert_int_eq(msg_pack_assign(chan_out(boss.chan), &m), 0);
+	boss_flush(&boss);
+}
+
+/* The provider reads half of the body; the other half fits no socket buffer. */
+START_TEST(test_dead_man_with_half_a_body)
+{
+	enum { SIZE = 64 << 20 };
+	static char piece[1 << 16];
+	struct sockaddr_in sin = { .sin_family = AF_INET,
+	    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	socklen_t len = sizeof(sin);
+	ssize_t n = 0, got = 0;
+	int server = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	int fd = -1, status = 0;
+
+	ck_assert_int_eq(setsockopt(server, SOL_SOCKET, SO_RCVBUF,
+	    &(int){ 1 << 18 }, sizeof(int)), 0);
+	ck_assert_int_eq(bind(server, (struct sockaddr *)&sin, len), 0);
+	ck_assert_int_eq(listen(server, 1), 0);
+	ck_assert_int_eq(getsockname(server, (struct sockaddr *)&sin, &len), 0);
+	boss_init(&boss, ROLE_SUBMIT);
+	(void)snprintf(piece, sizeof(piece), "%s/" BODIES_DIR, boss.state_dir);
+	ck_assert_int_eq(mkdir(piece, 0700), 0);
+	boss.lease_ms = 300;
+	boss_start(&boss);
+	boss_setup(&boss, ntohs(sin.sin_port));
+	assign_large(SIZE);
+	boss_marked(&boss, 1);
+	ck_assert_int_ne(fd = accept4(server, NULL, NULL, SOCK_CLOEXEC), -1);
+	for (; got < SIZE / 2; got += n)
+		ck_assert_int_gt(n = read(fd, piece, sizeof(piece)), 0);
+	boss_renewed(&boss, 1, 2000);
+	boss_flush(&boss);
+	for (int i = 0; i < 3; i++)	/* it has read that by then */
+		boss_expect_beat(&boss);
+	ck_assert_int_eq(kill(boss.pid, SIGSTOP), 0);
+	status = boss_wait(&boss);	/* nobody continues it */
+	ck_assert(WIFSIGNALED(status));
+	ck_assert_int_eq(WTERMSIG(status), SIGKILL);
+	while ((n = read(fd, piece, sizeof(piece))) > 0)
+		got += n;
+	ck_assert_int_lt(got, SIZE);
+	fd_close(&fd);
+	fd_close(&server);
+}
+END_TEST
+
 /* The key of a resend ends: a renewed lease gives it no more time. */
 START_TEST(test_resend_is_not_renewed)
 {
@@ -474,6 +544,7 @@ main(void)
 	tcase_add_test(tc, test_supervisor_dies_at_the_gate);
 	tcase_add_test(tc, test_supervisor_dies_after_the_send);
 	tcase_add_test(tc, test_dead_man);
+	tcase_add_test(tc, test_dead_man_with_half_a_body);
 	tcase_add_test(tc, test_resend_is_not_renewed);
 	tcase_add_test(tc, test_renewed_and_beating);
 	tcase_add_test(tc, test_mark_times_out_with_the_lease);
