@@ -54,25 +54,31 @@ wait_for()
 	done
 }
 # Unpacks a cluster with an empty database, which takes a tenth of the time of
-# initdb.  Its options and its owner are those that the sandbox would choose.
+# initdb.  A sandbox has made it, and so has chosen its options and its owner.
 copy_cluster()
 (
-	for pg in /usr/lib/postgresql/*/bin/initdb; do :; done
-	[ -x "$pg" ] && [ -z "${PAYONCE_PG_BIN-}" ] || exit 0
-	pg=${pg%/*} owner=$(id -un) as=
-	if [ "$owner" = root ]; then
-		owner=$(id -un payonce 2>/dev/null || echo postgres)
-		as="setpriv --reuid=$owner --regid=$(id -g "$owner") --init-groups"
-	fi
-	version=$(echo "$pg" | cut -d / -f 5)
-	template=$build/tests/lib/pg-template-sandbox-$version-$owner.tar
-	mkdir -p "$build/tests/lib" "$dir" && cd "$dir" && : >sandbox.lock &&
-		chown "$owner" . sandbox.lock || exit
-	[ ! -f "$template" ] || exec tar -xpf "$template"
-	$as "$pg/initdb" -D pg -U payonce -A trust -E UTF8 --locale=C.UTF-8 &&
-		echo 'CREATE DATABASE payonce' |
-		$as "$pg/postgres" --single -D pg postgres &&
-		tar -cf "$template.$$" pg && mv "$template.$$" "$template"
+	[ -z "${PAYONCE_PG_BIN-}" ] || exit 0
+	template=$build/tests/lib/pg-template-sandbox-$(id -u).tar
+	[ -f "$template" ] || make_template || exit
+	mkdir "$dir" && tar -C "$dir" -xpf "$template"
+)
+make_template()
+(
+	"$build/payonce" sandbox "$top/t" >"$top/t.out" 2>&1 &
+	wait_for 60 grep -q '^ready' "$top/t.out"
+	{ kill -TERM $! && wait $! && cd "$top/t"; } || { cat "$top/t.out"; exit 1; }
+	as=
+	[ "$(id -u)" != 0 ] ||
+		as=$(stat -c 'setpriv --reuid=%u --regid=%g --clear-groups' pg)
+	$as "$(cat pg.bin)/postgres" --single -D pg -c exit_on_error=on postgres <<-'END' &&
+		DROP DATABASE payonce
+		CREATE DATABASE payonce
+		DO $$ BEGIN EXECUTE (SELECT 'DROP ROLE ' || string_agg(oid::regrole::text, ',') \
+		    FROM pg_roles WHERE rolname ~ '^payonce.'); END $$
+	END
+		mkdir -p "${template%/*}" &&
+		tar -cf "$template.$$" --no-recursion . --recursion ./pg ./sandbox.lock &&
+		mv "$template.$$" "$template" && rm -rf "$top/t"
 )
 up()
 {
