@@ -4,21 +4,21 @@ TESTS += \
 	tests/gateway/check_gateway \
 	tests/gateway/t_gateway.sh
 TESTS += tests/gateway/t_layers.sh
-TESTS += tests/gateway/t_keys.sh tests/gateway/t_routing.sh
+TESTS += tests/gateway/t_keys.py tests/gateway/t_routing.py
 FULL_TESTS += tests/gateway/t_clients.sh
-FULL_TESTS += tests/gateway/t_stopping.sh
+FULL_TESTS += tests/gateway/t_stopping.py
 FULL_TESTS += tests/gateway/t_erase.sh
-FULL_TESTS += tests/gateway/t_large.sh tests/gateway/t_launcher.py
+FULL_TESTS += tests/gateway/t_large.py tests/gateway/t_launcher.py
 TESTS += tests/gateway/t_runs.py
-TESTS += tests/gateway/t_api.sh tests/gateway/t_callbacks.sh \
-	tests/gateway/t_exact.sh
-FULL_TESTS += tests/gateway/t_addresses.sh
-FULL_TESTS += tests/gateway/t_callback_kills.sh
+TESTS += tests/gateway/t_api.py tests/gateway/t_callbacks.py \
+	tests/gateway/t_exact.py
+FULL_TESTS += tests/gateway/t_addresses.py
+FULL_TESTS += tests/gateway/t_callback_kills.py
 FULL_TESTS += tests/gateway/t_hosts.sh tests/gateway/t_reuse.sh
 FULL_TESTS += tests/gateway/t_spares.sh
-FULL_TESTS += tests/gateway/t_trouble.sh
-FULL_TESTS += tests/gateway/t_refusals.sh
-EXTRA_DIST += tests/gateway/t_refusals.sh tests/gateway/refusals.py
+FULL_TESTS += tests/gateway/t_trouble.py
+FULL_TESTS += tests/gateway/t_refusals.py
+EXTRA_DIST += tests/gateway/t_refusals.py
 FULL_TESTS += tests/gateway/t_vendors.sh
 EXTRA_DIST += tests/gateway/t_vendors.sh tests/gateway/vendors.py
 FULL_TESTS += tests/gateway/t_recorded.sh tests/gateway/t_sdks.sh
@@ -38,29 +38,21 @@ gateway_clients = \
 	tests/gateway/clients/webhooks.mjs
 EXTRA_DIST += \
 	$(gateway_clients) \
-	tests/gateway/addresses.py \
-	tests/gateway/t_addresses.sh \
-	tests/gateway/api.py \
-	tests/gateway/t_api.sh \
+	tests/gateway/t_addresses.py \
+	tests/gateway/t_api.py \
 	tests/gateway/erase.py \
 	tests/gateway/t_erase.sh \
-	tests/gateway/callback_kills.py \
-	tests/gateway/t_callback_kills.sh \
-	tests/gateway/callbacks.py \
+	tests/gateway/t_callback_kills.py \
 	tests/gateway/calling.py \
-	tests/gateway/t_callbacks.sh \
+	tests/gateway/t_callbacks.py \
 	tests/gateway/hosts.py \
 	tests/gateway/t_hosts.sh \
-	tests/gateway/routing.py \
-	tests/gateway/t_routing.sh \
+	tests/gateway/t_routing.py \
 	tests/gateway/t_runs.py \
-	tests/gateway/keys.py \
-	tests/gateway/t_keys.sh \
+	tests/gateway/t_keys.py \
 	tests/gateway/t_launcher.py \
-	tests/gateway/large.py \
-	tests/gateway/t_large.sh \
+	tests/gateway/t_large.py \
 	tests/gateway/t_layers.sh \
-	tests/gateway/exact.py \
 	tests/gateway/python.sh \
 	tests/gateway/recorded.py \
 	tests/gateway/reuse.py \
@@ -68,13 +60,11 @@ EXTRA_DIST += \
 	tests/gateway/spares.py \
 	tests/gateway/t_spares.sh \
 	tests/gateway/sdks.py \
-	tests/gateway/stopping.py \
-	tests/gateway/t_stopping.sh \
-	tests/gateway/t_exact.sh \
+	tests/gateway/t_stopping.py \
+	tests/gateway/t_exact.py \
 	tests/gateway/t_recorded.sh \
 	tests/gateway/t_sdks.sh \
-	tests/gateway/trouble.py \
-	tests/gateway/t_trouble.sh \
+	tests/gateway/t_trouble.py \
 	tests/gateway/sent.txt \
 	tests/gateway/serve.sh \
 	tests/gateway/t_clients.sh \

@@ -8,7 +8,6 @@ of seconds after which the forgetful link drops a connection without a word.
 
 import asyncio
 import contextlib
-import http.server
 import json
 import signal
 import socket
@@ -18,6 +17,7 @@ import time
 
 from harness import processes
 from harness.sandbox import SANDBOX, configure, free_port, run, sql, wait
+from harness.server import Handler, Server
 
 REQUESTS = int(sys.argv[1]) if sys.argv[1:] else 300
 SILENCE = int(sys.argv[2]) if sys.argv[2:] else 10
@@ -27,25 +27,20 @@ REPLY = json.dumps({"choices": [{"finish_reason": "stop", "message": {"content":
 bill, opened_at, strays = [], {}, []
 
 
-class Vendor(http.server.BaseHTTPRequestHandler):
+class Vendor(Handler):
+    protocol_version = "HTTP/1.0"
+
     def do_POST(self):
-        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        body = json.loads(self.body())
         bill.append(self.headers["X-Task"])
         if "X-Age" in self.headers:
             now, age = map(float, self.headers["X-Age"].split())
             opened_at[self.headers["X-Task"]] = now - age
         time.sleep(body["max_tokens"] / 1000)
-        self.send_response(200)
-        self.send_header("Content-Type", "application/json")
-        self.send_header("Content-Length", str(len(REPLY)))
-        self.end_headers()
-        self.wfile.write(REPLY)
+        self.reply(200, REPLY)
 
     def do_GET(self):
         strays.append(self.path)
-
-    def log_message(self, *_):
-        pass
 
 
 class Link:
@@ -89,9 +84,7 @@ class Link:
 
 loop = asyncio.new_event_loop()
 threading.Thread(target=loop.run_forever, daemon=True).start()
-back = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Vendor)
-back.socket.listen(256)
-threading.Thread(target=back.serve_forever, daemon=True).start()
+back = Server(Vendor).start()
 
 TOP.mkdir()
 run(

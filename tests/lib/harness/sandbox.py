@@ -1,6 +1,6 @@
 """A scripted vendor and a gateway of the test's own, in a running sandbox.
 
-The script that imports this runs under in_sandbox of tests/gateway/python.sh.
+A script that imports this outside in_sandbox of tests/gateway/python.sh is started again under it.
 """
 
 import collections
@@ -10,10 +10,17 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 
 from . import processes
 from .processes import free_port, wait
 from .server import Handler, Server, encode
+
+if "SANDBOX_PID" not in os.environ:
+    tests = pathlib.Path(__file__).resolve().parents[2]
+    os.environ["srcdir"] = str(tests.parent)  # noqa: SIM112
+    os.execlp("sh", "sh", "-uc", '. "$srcdir/tests/gateway/python.sh"; in_sandbox "$@"', "sh", sys.executable,
+              os.path.relpath(os.path.realpath(sys.argv[0]), tests / "gateway"), *sys.argv[1:])
 
 PAYONCE, SANDBOX = os.environ["PAYONCE"], pathlib.Path(os.environ["SANDBOX"])
 CONF = SANDBOX / "payonce.conf"

@@ -1,13 +1,17 @@
+#!/usr/bin/python3 -B
 """Which account a request reaches: prefixes, bare paths, and retries across both."""
 
 import json
 import os
 import pathlib
 import re
+import sys
 import threading
 import unittest
 
-from harness import sandbox as v
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+from harness import sandbox as v  # noqa: E402
 
 CHAT = "/chat/completions"
 DONE = {"choices": [{"message": {"content": "a"}, "finish_reason": "stop"}]}

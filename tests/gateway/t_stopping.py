@@ -1,4 +1,7 @@
-"""See t_stopping.sh.  The sandbox's host stays; a second one comes and goes."""
+#!/usr/bin/python3 -B
+"""A stopping host or gateway refuses new calls, finishes those in flight, and leaves no caller
+without a reply.  The sandbox's host stays; a second one comes and goes.
+"""
 
 import collections
 import contextlib
@@ -9,11 +12,14 @@ import pathlib
 import re
 import signal
 import subprocess
+import sys
 import threading
 import unittest
 
-from harness import processes
-from harness import sandbox as v
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+from harness import processes  # noqa: E402
+from harness import sandbox as v  # noqa: E402
 
 CONF, PATH = v.SANDBOX / "other.conf", "/v1/chat/completions"
 gates = collections.defaultdict(threading.Event)

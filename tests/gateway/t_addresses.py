@@ -1,4 +1,7 @@
-"""See t_addresses.sh.  The two clusters are the test's own, on loopback."""
+#!/usr/bin/python3 -B
+"""payonced, the gateway, the console and the command reach the primary behind refusing, silent
+and standby addresses, also after a failover.  The two clusters are the test's own, on loopback.
+"""
 
 import base64
 import contextlib
@@ -10,10 +13,13 @@ import re
 import signal
 import socket
 import subprocess
+import sys
 import unittest
 
-from harness import processes
-from harness import sandbox as v
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+from harness import processes  # noqa: E402
+from harness import sandbox as v  # noqa: E402
 
 TOP, PAYONCED = v.SANDBOX, pathlib.Path(v.PAYONCE).with_name("payonced")
 BIN = pathlib.Path((TOP / "pg/postmaster.opts").read_text().split()[0]).parent

@@ -1,12 +1,17 @@
+#!/usr/bin/python3 -B
 """Providers' callbacks: true, forged, repeated, early and stale ones."""
 
 import json
+import pathlib
 import queue
 import random
+import sys
 import unittest
 
-import calling
-from harness import sandbox as v
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+import calling  # noqa: E402
+from harness import sandbox as v  # noqa: E402
 
 LOST = 502, {}, "Bad Gateway"
 v.run(v.PAYONCE, "-c", v.CONF, "gateway", "--add", "app")

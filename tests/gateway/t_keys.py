@@ -1,3 +1,4 @@
+#!/usr/bin/python3 -B
 """Revoking the keys of the gateway and the accounts of the console."""
 
 import base64
@@ -5,12 +6,16 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
+import pathlib
 import re
 import signal
 import subprocess
+import sys
 import unittest
 
-from harness import sandbox as v
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+from harness import sandbox as v  # noqa: E402
 
 USERS, MARKER = v.SANDBOX / "secrets/gateway.users", v.SANDBOX / "state/gateway.keyed"
 v.configure(v.kind("chat", "openai_chat", "/v1"))

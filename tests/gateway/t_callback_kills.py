@@ -1,4 +1,9 @@
-"""Kills the sandbox's workers, gateway and supervisor; nobody resolves a task."""
+#!/usr/bin/python3 -B
+"""t_callback_kills.py [KILLS [SEED]] kills workers, the gateway and payonced while a vendor sends
+callbacks and a webhook receiver is down for a while.  Nobody resolves a task.
+
+Every billed task must succeed, with one charge and a delivered webhook.
+"""
 
 import base64
 import collections
@@ -13,8 +18,10 @@ import sys
 import threading
 import time
 
-import calling
-from harness import sandbox as v
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+import calling  # noqa: E402
+from harness import sandbox as v  # noqa: E402
 
 KILLS = int(sys.argv[1]) if sys.argv[1:] else 150
 chance = random.Random(sys.argv[2] if sys.argv[2:] else "1")

@@ -1,11 +1,18 @@
-"""See t_trouble.sh."""
+#!/usr/bin/python3 -B
+"""Outages, refused keys, rate limits and server errors need no operator, and a stream ends on a
+cancel or on silence.
+"""
 
 import json
 import os
+import pathlib
+import sys
 import threading
 import time
 
-from harness import sandbox as v
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+from harness import sandbox as v  # noqa: E402
 
 CHAT = {"model": "m", "messages": []}
 OK = 200, v.JSON, {"id": "c", "choices": [{"finish_reason": "stop", "message": {"content": "x"}}],

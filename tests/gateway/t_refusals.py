@@ -1,12 +1,19 @@
-"""See t_refusals.sh."""
+#!/usr/bin/python3 -B
+"""A request that is always refused, or a model's rate limit, stops nothing else; restricted keys;
+billed refusals; a nearly full disk.
+"""
 
 import gzip
 import json
+import pathlib
 import subprocess
+import sys
 import unittest
 
-from harness import processes
-from harness import sandbox as v
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+from harness import processes  # noqa: E402
+from harness import sandbox as v  # noqa: E402
 
 OK = 200, v.JSON, {
     "choices": [{"finish_reason": "stop", "message": {"content": "x"}}],

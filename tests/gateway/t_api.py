@@ -1,13 +1,18 @@
+#!/usr/bin/python3 -B
 """The task API; every response is checked against doc/openapi.json."""
 
 import hashlib
 import json
 import pathlib
 import re
+import sys
 import unittest
 
 import jsonschema
-from harness import sandbox as v
+
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+from harness import sandbox as v  # noqa: E402
 
 SPEC = json.loads((pathlib.Path(__file__).parents[2] / "doc/openapi.json").read_text())
 PUBLIC = "https://ai.example/x"

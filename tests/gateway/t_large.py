@@ -1,3 +1,4 @@
+#!/usr/bin/python3 -B
 """Large bodies: the vendor gets their bytes, and one copy remains."""
 
 import base64
@@ -10,12 +11,15 @@ import random
 import re
 import socket
 import subprocess
+import sys
 import threading
 import unittest
 import zlib
 
-from harness import sandbox as v
-from harness.sandbox import JSON
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+from harness import sandbox as v  # noqa: E402
+from harness.sandbox import JSON  # noqa: E402
 
 CHAT, AUDIO = "/v1/chat/completions", "/v1/audio/transcriptions"
 DONE = b'{"id":"c","text":"a","choices":[{"message":{"content":"a"},"finish_reason":"stop"}]}'
