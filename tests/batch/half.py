@@ -23,6 +23,7 @@ def setUpModule():
 class Case(unittest.TestCase):
     def setUp(self):
         vendor.plans.clear()
+        vendor.mishaps.clear()
         vendor.is_held, vendor.room = False, 10**9
         self.fresh()
 
@@ -77,6 +78,9 @@ class Case(unittest.TestCase):
     def await_point(self, point):
         processes.wait(lambda: list((site.top / "inject").glob(f"{point}.taken.*")), point)
 
+    def resume(self):
+        os.kill(int(next((site.top / "inject").iterdir()).suffix[1:]), signal.SIGCONT)
+
     def resolve(self, *words):
         site.host.payonce("resolve", self.carrier()["id"], *words, "--actor", "ann", "--note", "a test")
 
@@ -103,8 +107,76 @@ class Plain(Case):
         self.assertIn("nothing new", self.batch(half=False))
         self.assert_bought_once()
 
+    def test_one_commit_marks_all(self):
+        self.send()
+        self.assertEqual(site.db.rows("""SELECT count(*) AS marks, count(DISTINCT xmin::text) AS commits
+            FROM payonce.task_event WHERE reason = 'marked' AND task_id >= %s""", self.tasks()[0]["id"]),
+            [{"marks": 5, "commits": 1}])
+        self.finish()
+
+    def test_rows_are_ordered_alike(self):
+        # The first row is ordered by add_task(), and the others by batch_add_alike().
+        site.host.payonce("hold", "chat", "--note", "a test")
+        self.batch("--no-wait", "--customer", " bob ")
+        tasks = self.tasks()
+        site.host.payonce("release", "chat")
+        for row, task in zip(self.rows, tasks, strict=True):
+            own = {key: task[key] for key in ("id", "dedupe_key", "turn", "updated_at")}
+            self.assertEqual(task, json.loads(json.dumps(tasks[0]).replace(self.rows[0], row)) | own)
+        self.assertEqual(tasks, sorted(tasks, key=lambda task: task["turn"]))
+        self.finish()
+
+    def test_split_by_bytes(self):
+        site.db.execute("UPDATE payonce.batch_queue SET max_bytes = 3000 WHERE kind = 'chat'")
+        self.addCleanup(site.db.execute, "UPDATE payonce.batch_queue SET max_bytes = 16777216")
+        self.batch("--system", "x" * 1000)
+        self.assert_bought_once()
+        self.assertEqual([batch.size for batch in self.made()], [2, 2])
+
 
 class Events(Case):
+    def test_free_requests_fail(self):
+        for kind, mishaps in (
+                ("chat", [("/files$", "lost"), ("/batch_", "absent"), ("/content", "cut"), ("/content", "absent")]),
+                ("claude", [("/batch_", "absent"), ("/results", "cut")]),
+                ("gemini", [("upload_id", "lost"), (":download", "cut")])):
+            with self.subTest(kind):
+                self.fresh(4, kind)
+                vendor.mishaps.extend(mishaps)
+                self.finish()
+                self.assertEqual((vendor.mishaps, len(self.made())), ([], 1))
+
+    def test_search_waits_for_an_unlabeled_batch(self):
+        self.fresh(4, "claude")
+        vendor.is_held = True
+        vendor.plans.append("lose")
+        self.batch("--no-wait")
+        processes.wait(lambda: self.made() and site.db.rows("""SELECT FROM payonce.generation_task t
+            JOIN payonce.task_event e ON e.task_id = t.id AND e.reason = 'recovered'
+            WHERE t.id = %s AND e.at > t.submit_started_at + '3 s' OFFSET 1""", self.carrier()["id"]),
+            "look-ups after find_for")
+        self.assertEqual((self.statuses(), self.made()[0].state), (["SUBMITTED"] * 4, "open"))
+        self.finish()
+
+    def test_one_resolve_adopts_all(self):
+        vendor.is_held = True
+        vendor.plans.append("unlisted")
+        self.batch(status=1)
+        self.assertEqual(self.statuses(), ["OUTCOME_UNKNOWN"] * 4)
+        self.resolve("adopt", "--request-id", self.made()[0].id)
+        processes.wait(lambda: self.statuses() == ["SUBMITTED"] * 4, "the rows to follow")
+        self.finish()
+
+    def test_flag_is_added_while_a_row_is_in_flight(self):
+        self.arm("submit.sent", "stop")
+        self.batch("--no-wait", "--limit", "1", half=False)
+        self.await_point("submit.sent")
+        self.batch("--no-wait")
+        self.resume()
+        self.batch()
+        self.assert_bought_once()
+        self.assertEqual([batch.size for batch in self.made()], [3])
+
     def test_key_of_the_kind(self):
         for row in self.rows[:3]:
             site.db.execute("SELECT payonce.enqueue('slow', %s)", {"messages": [f"row:{row}"]})
@@ -342,7 +414,7 @@ class Crashes(Case):
         self.batch("--no-wait")
         self.await_point("submit.before_mark")
         site.db.execute("SELECT payonce.cancel(%s)", self.tasks()[1]["id"])
-        os.kill(int(next((site.top / "inject").iterdir()).suffix[1:]), signal.SIGCONT)
+        self.resume()
         processes.wait(lambda: self.statuses() == ["SUCCEEDED", "CANCELED"] + ["SUCCEEDED"] * 2, "the rest")
         self.assertEqual([batch.size for batch in self.made()], [3])
         processes.wait(lambda: set(vendor.files) <= earlier, "both uploads to be deleted")
@@ -519,7 +591,7 @@ class Recordings(Case):
             self.assertAlmostEqual(self.tasks()[0]["cost_actual"] * 1e6, 6 * 0.01)
 
     def test_recorded_cancel(self):
-        """The recording ends while the batch is "canceling", when a row may still finish."""
+        # The recording ends while the batch is "canceling", when a row may still finish.
         if not (bodies := self.bodies("anthropic-cancel.jsonl")):
             return
         self.fresh(2, "claude")

@@ -6,11 +6,15 @@ poll or listing after `seconds`, unless `is_held`.  `plans` says what becomes of
     lose      the create succeeds, and its response is lost
     drop      the create fails, and its response is lost
     buried    as lose, and strangers then create more batches than fit on a page of the list
+    unlisted  as lose, and the list never shows it
     refuse    the create gets a 400
     full      the queue has no room
     expire    only every other row runs
     omit      the first row is billed, and has no line
     repeat    the first row has two lines
+
+`mishaps` lists what happens to the next requests whose URL matches a pattern: "lost" loses the
+response, "cut" breaks it off after its first line, and "absent" gives 404.
 
 A row with "invalid" in it fails OpenAI's validation, and elsewhere only itself.
 """
@@ -110,6 +114,7 @@ class Batches:
         self.files: dict[str, bytes] = {}
         self.all: dict[str, Batch] = {}
         self.plans: collections.deque[str] = collections.deque()
+        self.mishaps: list[tuple[str, str]] = []
         self.seconds, self.is_held, self.room = 0.0, False, 10**9  # room: rows in OpenAI's queue
 
     def end(self, batch: Batch, state: str) -> None:
@@ -161,7 +166,7 @@ class Batches:
         self.all[batch.id] = batch
         if plan == "buried":
             self.add_strangers(api, 1001 if api == "anthropic" else 201)
-        return LOST if plan in ("lose", "buried") else (200, {}, accepted)
+        return LOST if plan in ("lose", "buried", "unlisted") else (200, {}, accepted)
 
     def add_strangers(self, api: str, count: int) -> None:
         for n in range(count):
@@ -171,7 +176,7 @@ class Batches:
             self.all[batch.id] = batch
 
     def listing(self, api: str, query: dict[str, str]) -> Reply:
-        ids = [b.id for b in reversed(self.all.values()) if b.api == api]
+        ids = [b.id for b in reversed(self.all.values()) if b.api == api and b.plan != "unlisted"]
         # Groq has OpenAI's URL, but takes no limit.
         dialect = "groq" if api == "openai" and "limit" not in query else api
         size_key, cursor_key = PAGING[dialect]
@@ -232,8 +237,14 @@ class Batches:
         """False if the request is for another API."""
         with self.lock:
             reply = self.route(handler.command, handler.path, handler.headers, body, handler.server.url)
-        if reply is LOST:
+            is_hit = self.mishaps and re.search(self.mishaps[0][0], handler.path)
+            mishap = self.mishaps.pop(0)[1] if is_hit else ""
+        if reply is LOST or mishap == "lost":
             handler.close_connection = True
+        elif mishap == "absent":
+            handler.reply(404, {"error": {"type": "not_found_error", "message": "not found"}})
+        elif mishap == "cut":
+            handler.send(200, {}, iter([reply[2].splitlines(keepends=True)[0].encode(), None]))
         elif reply:
             handler.send(reply[0], {"Content-Type": "application/json"} | reply[1], reply[2])
         return reply is not None
