@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "supervisor/pool/kind.h"
 
 #define RETRY_MIN_MS	200
 #define RETRY_MAX_MS	5000
@@ -154,6 +155,9 @@ db_take(struct db_queues *qs, enum db_lane lane, struct db_batch *b)
 		TAILQ_INSERT_TAIL(&b->tasks, t, op_link);
 		b->count++;
 		b->ops |= 1u << t->op;
+		/* A carrier writes many rows; more would delay the renewal. */
+		if (t->kind != NULL && t->kind->rows != NULL)
+			break;
 	}
 	b->is_single = q->singly > 0;
 	if (b->is_single)

@@ -55,6 +55,26 @@ ids_of(const struct db_batch *b, char *to, size_t cap)
 	}
 }
 
+START_TEST(carrier_ends_its_batch)
+{
+	struct kind rows = { .rows = NULL }, carriers = { .rows = &rows };
+	struct db_batch b;
+	char text[32];
+
+	make(3);
+	tasks[0]->kind = &rows;
+	tasks[1]->kind = tasks[2]->kind = &carriers;
+	for (size_t i = 0; i < 3; i++)
+		db_push(&queues, OP_RESULT, tasks[i]);
+	db_take(&queues, LANE_WRITE, &b);
+	ids_of(&b, text, sizeof(text));
+	ck_assert_str_eq(text, "1 2");
+	db_take(&queues, LANE_WRITE, &b);
+	ids_of(&b, text, sizeof(text));
+	ck_assert_str_eq(text, "3");
+}
+END_TEST
+
 START_TEST(next_batch_gathers)
 {
 	struct db_batch a, b, c;
@@ -506,6 +526,7 @@ main(void)
 	tcase_add_test(tc, refused_batch_goes_one_by_one);
 	tcase_add_test(tc, last_one_given_back_alone_stays_alone);
 	tcase_add_test(tc, batch_has_limits);
+	tcase_add_test(tc, carrier_ends_its_batch);
 	tcase_add_test(tc, batch_has_a_byte_limit);
 	tcase_add_test(tc, marks_wait_for_a_safe_server);
 	tcase_add_test(tc, server_that_cannot_now_gets_time);
