@@ -86,6 +86,7 @@ struct super {
 
 	struct db		*db;
 	unsigned long		 ntasks[TS_MAX];	/* in each state */
+	struct mono		 assigned_at;	/* the last to TS_SUBMIT */
 	struct task_tree	 tasks;
 	struct task_list	 closed;	/* freed after the turn */
 	struct task_list	 orphans;

@@ -121,6 +121,10 @@ BEGIN
 				   AND NOT payonce.is_barred(t, v_floor)
 				 ORDER BY t.priority, t.turn, t.id LIMIT 1) f
 			 ORDER BY f.priority, f.turn, f.id LIMIT 1) h ON true),
+	newest AS MATERIALIZED (
+		SELECT t.kind, (max(ARRAY[t.id, t.priority]))[2]::smallint AS priority
+		  FROM payonce.generation_task t
+		 WHERE t.id > v_last - 1000 GROUP BY t.kind),
 	-- Where new turns begin.  Where nothing is left, that is behind all that
 	-- were given, which are hardly ever greater than the last id; then now
 	-- and then will do.
@@ -158,11 +162,8 @@ BEGIN
 			   AND q.files_host IN ('', v_host)), 0),
 		    v_last)::payonce.place END
 	  FROM first k
-	  LEFT JOIN LATERAL (
-		SELECT t.priority FROM payonce.generation_task t
-		 WHERE t.kind = k.kind AND t.id > v_last - 1000
-		   AND k.id IS NULL
-		 ORDER BY t.id DESC LIMIT 1) n ON true;
+	  LEFT JOIN LATERAL (SELECT w.priority FROM newest w
+		WHERE w.kind = k.kind AND k.id IS NULL OFFSET 0) n ON true;
 	-- last: a renewal waits for this row's lock
 	UPDATE payonce.host_lease l SET news_of = p_news_of
 	 WHERE l.owner = p_owner AND l.news_of <> p_news_of;

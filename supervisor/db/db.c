@@ -421,6 +421,23 @@ db_send_all(struct db *db)
 }
 
 /*
+ * Tasks that were claimed together ask for their marks within moments of each
+ * other.  Waiting for the last one saves a statement and a commit for each.
+ * Returns how much longer the writes wait; a slow preparation is not awaited.
+ */
+static int64_t
+marks_wait_ms(const struct db *db, struct mono now)
+{
+	const struct db_queue *q = &db->queues.q[LANE_WRITE];
+	const struct mono assigned_at = db->super->assigned_at;
+
+	if (db->super->ntasks[TS_SUBMIT] == 0 || q->count >= DB_GATHER_MAX)
+		return 0;
+	return DB_MARKS_MS - mono_diff_ms(now, mono_is_before(q->since,
+	    assigned_at) ? q->since : assigned_at);
+}
+
+/*
  * A statement costs the server as much as ten rows of one.  So while one
  * connection works, few tasks wait for more of their kind; a server that is
  * slow or much to write brings the second connection in.  False: something
@@ -434,6 +451,10 @@ send_next(struct db_conn *c, struct mono now)
 	enum db_lane lane = db_pick(&db->queues, now);
 	bool is_held = false;
 
+	if (lane == LANE_WRITE && marks_wait_ms(db, now) > 0) {
+		wake_within(db->super, marks_wait_ms(db, now));
+		lane = LANE_NONE;
+	}
 	/* Calls are few; only a mark goes before them. */
 	if (db_is_urgent(&db->queues, lane))
 		call = NULL;

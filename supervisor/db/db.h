@@ -22,6 +22,7 @@
 #define DB_BATCH_MAX	500		/* tasks in one statement */
 #define DB_BATCH_BYTES	(8u << 20)	/* of results in one statement */
 #define DB_GATHER_MS	20		/* while another connection works */
+#define DB_MARKS_MS	10		/* while workers prepare more marks */
 #define DB_GATHER_MAX	64		/* as many tasks do not wait for it */
 #define DB_PARAMS_MAX	17
 #define DB_ANSWER_MS	30000		/* a silent connection is dead */

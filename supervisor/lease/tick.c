@@ -27,6 +27,7 @@
 #define REST_MIN_MS	50	/* each empty claim asks for a tick */
 #define NEWS_MAX	50	/* a second: more is a busy kind */
 #define BUSY_MS		20	/* between two looks at it */
+#define BUSY_REST_MS	250	/* between two ticks after empty claims */
 #define BUSY_S		2	/* the database hears that it ended in one */
 
 static void
@@ -54,6 +55,19 @@ wait_due(struct super *super, int64_t ms)
 		super->tick.is_timed = true;
 }
 
+/* On a busy host most empty claims have only lost a race with the last one. */
+static bool
+is_tick_recent(const struct super *super)
+{
+	const struct kind *k = NULL;
+
+	TAILQ_FOREACH(k, &super->kinds, link)
+		if (k->busy > 0)
+			return mono_diff_ms(mono_now(), super->tick.asked_at) <
+			    BUSY_REST_MS;
+	return false;
+}
+
 void
 tick_note_claim(struct super *super, int count)
 {
@@ -63,7 +77,8 @@ tick_note_claim(struct super *super, int count)
 	 * Nothing was due: is something soon?  Not when it was the tick that
 	 * saw a task which nobody can have now: they would go on for ever.
 	 */
-	if (count == 0 && !super->tick.wants_claim && !super->tick.is_timed)
+	if (count == 0 && !super->tick.wants_claim && !super->tick.is_timed &&
+	    !is_tick_recent(super))
 		super->tick.is_wanted = true;
 	super->tick.wants_claim = false;
 }
@@ -150,7 +165,9 @@ static void
 look_busy(struct super *super, struct mono now)
 {
 	struct kind *k = NULL;
-	bool is_due = !mono_is_before(now, super->tick.next_busy);
+	/* A claim that is about to be sent can take the busy kinds along. */
+	bool is_due = super->claims.is_wanted ||
+	    !mono_is_before(now, super->tick.next_busy);
 
 	if (super->claims.is_slow || super->claims.is_asking)
 		return;		/* its answer brings another turn */

@@ -343,6 +343,8 @@ move(struct super *super, struct task *t, enum tstate next, const char *why)
 		return;
 	super->ntasks[t->state]--;
 	super->ntasks[next]++;
+	if (next == TS_SUBMIT && t->state != TS_SUBMIT)
+		super->assigned_at = mono_now();
 	log_debug("task=%lld.%d state %s -> %s, %s", (long long)t->id,
 	    t->attempt, task_state_name(t->state), task_state_name(next), why);
 	t->state = next;
