@@ -42,6 +42,8 @@ struct paid_call {
 	bool			 is_async;	/* the caller expects an id */
 	bool			 is_attached;	/* to an earlier call's task */
 	bool			 is_local;	/* this host runs the task */
+	bool			 is_single;	/* joint.c has passed it on */
+	struct call		*next_joint;	/* in the same statement */
 	size_t			 stored;	/* bytes of a large body */
 	char			 holder[ID_TEXT]; /* lease it was sent under */
 	struct mono		 queued_at;	/* a task number will do then */
@@ -179,14 +181,25 @@ void	api_admit(struct call *);
 void	callback_begin(struct gateway *, struct evhttp_request *);
 void	callback_admit(struct call *);
 
+/* joint.c */
+
+/* Whether the call can share a statement with others. */
+bool	joint_fits(const struct call *);
+/* Adds the statement for this call and the later ones of its kind. */
+void	joint_admit(struct call *);
+
 /* paid.c */
 
 /* Adds the statement that orders a task, or attaches to one. */
 void	paid_admit(struct call *);
 /* Adds the next part of a large body, and after the last one that statement. */
 void	paid_store(struct call *);
+/* Before that statement: false if the caller is gone. */
+bool	paid_leave(struct call *);
+/* After it: false if the transaction has failed. */
+bool	paid_return(struct call *, const PGresult *);
 /* Takes the call that a statement has returned. */
-void	paid_admitted(struct call *, const PGresult *);
+void	paid_admitted(struct call *, const PGresult *, int row);
 /* Sets when the row is polled next. */
 void	paid_schedule(struct call *);
 /* Tells the caller of a parked task to retry after the kind's hold. */

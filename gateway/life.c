@@ -84,6 +84,8 @@ step_admit(struct call *c)
 		return;
 	if (c->run.step != RUN_NONE)
 		run_admit(c);
+	else if (joint_fits(c))
+		joint_admit(c);
 	else
 		admit[c->type](c);
 }
@@ -188,7 +190,7 @@ life_fill_lane(void *arg)
 static bool
 is_worth_admitting(unsigned int waiting, unsigned int recent)
 {
-	return waiting > 0 && (recent < BUSY_CALLS || 2 * waiting >= recent);
+	return waiting > 0 && (recent < BUSY_CALLS || waiting >= recent);
 }
 
 void

@@ -28,6 +28,7 @@ libgateway_a_SOURCES = \
 	gateway/framing.c \
 	gateway/framing.h \
 	gateway/intake.c \
+	gateway/joint.c \
 	gateway/keys.c \
 	gateway/lane.c \
 	gateway/life.c \

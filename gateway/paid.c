@@ -20,35 +20,48 @@ paid_schedule(struct call *c)
 	    CHECK_MAX_MS);
 }
 
+bool
+paid_leave(struct call *c)
+{
+	/* Its client may have given up, and its retry may have overtaken it. */
+	caller_probe(&c->caller);
+	memcpy(c->paid.holder, c->gateway->number, sizeof(c->paid.holder));
+	return caller_is_open(&c->caller);
+}
+
+bool
+paid_return(struct call *c, const PGresult *res)
+{
+	call_move(c, CALL_ADMIT);
+	batch_request(c->gateway->batch);
+	if (res == NULL || strcmp(c->paid.holder, c->gateway->number) != 0)
+		c->gateway->has_lease = false;
+	if (res == NULL)
+		c->paid.stored = 0;
+	return res != NULL;
+}
+
 static void
 on_admitted(void *arg, const PGresult *res)
 {
 	struct call	*c = arg;
 
-	call_move(c, CALL_ADMIT);
-	batch_request(c->gateway->batch);
-	if (res == NULL || strcmp(c->paid.holder, c->gateway->number) != 0)
-		c->gateway->has_lease = false;
-	if (res == NULL) {
-		c->paid.stored = 0;
-		return;
-	}
-	if (call_is_refused(c, res))
+	if (!paid_return(c, res) || call_is_refused(c, res))
 		return;
 	if (db_text(res, 0, "call_id") == NULL)
 		lane_enter(c);
 	else
-		paid_admitted(c, res);
+		paid_admitted(c, res, 0);
 }
 
 void
-paid_admitted(struct call *c, const PGresult *res)
+paid_admitted(struct call *c, const PGresult *res, int row)
 {
-	(void)snprintf(c->id, ID_TEXT, "%s", db_text(res, 0, "call_id"));
-	(void)snprintf(c->task, ID_TEXT, "%s", db_text(res, 0, "task_id"));
+	(void)snprintf(c->id, ID_TEXT, "%s", db_text(res, row, "call_id"));
+	(void)snprintf(c->task, ID_TEXT, "%s", db_text(res, row, "task_id"));
 	call_move(c, CALL_AWAIT);
-	c->paid.is_attached = db_bool(res, 0, "is_old");
-	c->paid.is_local = db_bool(res, 0, "is_local");
+	c->paid.is_attached = db_bool(res, row, "is_old");
+	c->paid.is_local = db_bool(res, row, "is_local");
 	order_done(&c->order);
 	if (c->paid.is_attached)
 		spool_free(&c->order.spool);
@@ -82,15 +95,12 @@ send_open(struct call *c, const char *input)
 				    c->route.is_prefixed ? "t" : "f",
 				    o->identity };
 
-	/* Its client may have given up, and its retry may have overtaken it. */
-	caller_probe(&c->caller);
-	if (!caller_is_open(&c->caller))
+	if (!paid_leave(c))
 		return;
 	(void)snprintf(reclaim, sizeof(reclaim), "%d",
 	    g->conf->gateway.reclaim_s);
 	(void)snprintf(waited, sizeof(waited), "%d",
 	    (int)mono_diff_ms(g->now, c->arrived_at));
-	memcpy(c->paid.holder, g->number, sizeof(c->paid.holder));
 	call_send(c, "SELECT * FROM payonce.call_admit($1, $2, $3, "
 	    "CASE $15 WHEN '' THEN $4 ELSE payonce.call_fingerprint($4, $5, "
 	    "$14, string_to_array($15, ' '), $16) END, "

@@ -119,7 +119,7 @@ on_taken(void *arg, const PGresult *res)
 	if (db_text(res, 0, "is_old") != NULL)
 		c->run.slot = SLOT_OPEN;
 	if (db_bool(res, 0, "is_old")) {
-		paid_admitted(c, res);
+		paid_admitted(c, res, 0);
 		return;
 	}
 	if (!caller_is_open(&c->caller))

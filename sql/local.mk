@@ -43,6 +43,7 @@ sql_functions = \
 	sql/functions/resend.sql \
 	sql/functions/gateway.sql \
 	sql/functions/calls.sql \
+	sql/functions/call_joint.sql \
 	sql/functions/fingerprint.sql \
 	sql/functions/run.sql \
 	sql/functions/run_limit.sql \

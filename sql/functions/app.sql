@@ -42,8 +42,92 @@ BEGIN
 	    priority, run_at, job_id, after, customer, input, NULL);
 END $$;
 
--- Every task is created here.  is_checked: the gateway has checked the size of
--- a large input, which refers to no attachments, so it need not be printed.
+-- Raises an error if these cannot be a task's values.  Returns whether the input
+-- may refer to attachments.  input_text is the input as text, or NULL.
+CREATE OR REPLACE FUNCTION payonce.check_task(kind text, input jsonb,
+    input_text text, input_json json, model text, dedupe_key text, customer text,
+    priority int, run_at timestamptz) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	v_bytes	int := greatest(octet_length(input_text),
+		    octet_length(input_json::text));
+BEGIN
+	IF kind IS NULL
+	    OR length(kind) > 64
+	    OR kind !~ '^[a-z][a-z0-9_-]*$' THEN
+		RAISE EXCEPTION 'payonce: kind % must be a word of a-z, 0-9, _ '
+		    'and -, begin with a letter, and have at most 64 characters',
+		    coalesce(quote_literal(kind), 'NULL')
+		    USING ERRCODE = 'invalid_parameter_value',
+		    HINT = 'payonce status shows the kinds that are served';
+	END IF;
+	IF input IS NULL OR jsonb_typeof(input) <> 'object' THEN
+		RAISE EXCEPTION 'payonce: input must be a JSON object, not %',
+		    coalesce(jsonb_typeof(input), 'NULL')
+		    USING ERRCODE = 'invalid_parameter_value';
+	END IF;
+	IF v_bytes > 16777216 THEN
+		RAISE EXCEPTION 'payonce: input has % bytes, more than 16777216; '
+		    'put big data elsewhere and enqueue its address',
+		    v_bytes
+		    USING ERRCODE = 'program_limit_exceeded';
+	END IF;
+	IF jsonb_path_exists(input, '$.**{60}') THEN
+		RAISE EXCEPTION 'payonce: input is nested more than 60 levels '
+		    'deep, counting the innermost value'
+		    USING ERRCODE = 'program_limit_exceeded',
+		    HINT = 'provider files cannot read deeper: put that part '
+			'into a string, or elsewhere';
+	END IF;
+	IF btrim(model) = '' THEN
+		RAISE EXCEPTION 'payonce: model is empty'
+		    USING ERRCODE = 'invalid_parameter_value',
+		    HINT = 'leave it out, or NULL, for the model of the kind';
+	END IF;
+	IF octet_length(model) > 1024 THEN
+		RAISE EXCEPTION 'payonce: model has % bytes, more than 1024',
+		    octet_length(model)
+		    USING ERRCODE = 'program_limit_exceeded',
+		    HINT = 'it is the provider''s name of a model; what '
+			'belongs to the task goes into input';
+	END IF;
+	IF octet_length(dedupe_key) > 1024 THEN
+		RAISE EXCEPTION 'payonce: dedupe_key has % bytes, more than '
+		    '1024', octet_length(dedupe_key)
+		    USING ERRCODE = 'program_limit_exceeded',
+		    HINT = 'give a digest of it, such as '
+			'encode(sha256(...), ''hex'')';
+	END IF;
+	IF octet_length(customer) > 2048 THEN
+		RAISE EXCEPTION 'payonce: customer has % bytes, more than 2048',
+		    octet_length(customer)
+		    USING ERRCODE = 'program_limit_exceeded',
+		    HINT = 'use the customer''s name or number';
+	END IF;
+	IF btrim(dedupe_key) = '' THEN
+		RAISE EXCEPTION 'payonce: dedupe_key is empty, and would make '
+		    'one task of all that have none'
+		    USING ERRCODE = 'invalid_parameter_value',
+		    HINT = 'leave it out, or NULL, for a task without one';
+	END IF;
+	IF priority IS NULL
+	    OR priority NOT BETWEEN 0 AND 32767 THEN
+		RAISE EXCEPTION 'payonce: priority % must be between 0 (first) '
+		    'and 32767', coalesce(priority::text, 'NULL')
+		    USING ERRCODE = 'invalid_parameter_value';
+	END IF;
+	IF NOT isfinite(run_at) THEN
+		RAISE EXCEPTION 'payonce: run_at % is not a time at which a '
+		    'task could run', run_at
+		    USING ERRCODE = 'invalid_parameter_value',
+		    HINT = 'leave it out to run at once; for "not yet", '
+			'enqueue later, or behind another task (after)';
+	END IF;
+	RETURN strpos(input_text, '"from": "attachment:') > 0;
+END $$;
+
+-- Creates one task.  is_checked: the gateway has checked the size of a large
+-- input, which refers to no attachments, so it need not be printed.
 CREATE OR REPLACE FUNCTION payonce.add_task(kind text, input jsonb, model text,
     dedupe_key text, priority int, run_at timestamptz, job_id bigint,
     after bigint[], customer text, input_json json, step text,
@@ -67,81 +151,11 @@ DECLARE
 	v_attachments	text[];
 	v_text		text := CASE WHEN NOT is_checked
 			    THEN add_task.input::text END;
-	v_bytes		int := greatest(octet_length(v_text),
-			    octet_length(add_task.input_json::text));
+	v_has_attachments boolean;
 BEGIN
-	IF add_task.kind IS NULL
-	    OR length(add_task.kind) > 64
-	    OR add_task.kind !~ '^[a-z][a-z0-9_-]*$' THEN
-		RAISE EXCEPTION 'payonce: kind % must be a word of a-z, 0-9, _ '
-		    'and -, begin with a letter, and have at most 64 characters',
-		    coalesce(quote_literal(add_task.kind), 'NULL')
-		    USING ERRCODE = 'invalid_parameter_value',
-		    HINT = 'payonce status shows the kinds that are served';
-	END IF;
-	IF add_task.input IS NULL OR jsonb_typeof(add_task.input) <> 'object' THEN
-		RAISE EXCEPTION 'payonce: input must be a JSON object, not %',
-		    coalesce(jsonb_typeof(add_task.input), 'NULL')
-		    USING ERRCODE = 'invalid_parameter_value';
-	END IF;
-	IF v_bytes > 16777216 THEN
-		RAISE EXCEPTION 'payonce: input has % bytes, more than 16777216; '
-		    'put big data elsewhere and enqueue its address',
-		    v_bytes
-		    USING ERRCODE = 'program_limit_exceeded';
-	END IF;
-	IF jsonb_path_exists(add_task.input, '$.**{60}') THEN
-		RAISE EXCEPTION 'payonce: input is nested more than 60 levels '
-		    'deep, counting the innermost value'
-		    USING ERRCODE = 'program_limit_exceeded',
-		    HINT = 'provider files cannot read deeper: put that part '
-			'into a string, or elsewhere';
-	END IF;
-	IF btrim(add_task.model) = '' THEN
-		RAISE EXCEPTION 'payonce: model is empty'
-		    USING ERRCODE = 'invalid_parameter_value',
-		    HINT = 'leave it out, or NULL, for the model of the kind';
-	END IF;
-	IF octet_length(add_task.model) > 1024 THEN
-		RAISE EXCEPTION 'payonce: model has % bytes, more than 1024',
-		    octet_length(add_task.model)
-		    USING ERRCODE = 'program_limit_exceeded',
-		    HINT = 'it is the provider''s name of a model; what '
-			'belongs to the task goes into input';
-	END IF;
-	IF octet_length(add_task.dedupe_key) > 1024 THEN
-		RAISE EXCEPTION 'payonce: dedupe_key has % bytes, more than '
-		    '1024', octet_length(add_task.dedupe_key)
-		    USING ERRCODE = 'program_limit_exceeded',
-		    HINT = 'give a digest of it, such as '
-			'encode(sha256(...), ''hex'')';
-	END IF;
-	IF octet_length(add_task.customer) > 2048 THEN
-		RAISE EXCEPTION 'payonce: customer has % bytes, more than 2048',
-		    octet_length(add_task.customer)
-		    USING ERRCODE = 'program_limit_exceeded',
-		    HINT = 'use the customer''s name or number';
-	END IF;
-	IF btrim(add_task.dedupe_key) = '' THEN
-		RAISE EXCEPTION 'payonce: dedupe_key is empty, and would make '
-		    'one task of all that have none'
-		    USING ERRCODE = 'invalid_parameter_value',
-		    HINT = 'leave it out, or NULL, for a task without one';
-	END IF;
-	IF add_task.priority IS NULL
-	    OR add_task.priority NOT BETWEEN 0 AND 32767 THEN
-		RAISE EXCEPTION 'payonce: priority % must be between 0 (first) '
-		    'and 32767', coalesce(add_task.priority::text, 'NULL')
-		    USING ERRCODE = 'invalid_parameter_value';
-	END IF;
-	IF NOT isfinite(v_at) THEN
-		RAISE EXCEPTION 'payonce: run_at % is not a time at which a '
-		    'task could run', v_at
-		    USING ERRCODE = 'invalid_parameter_value',
-		    HINT = 'leave it out to run at once; for "not yet", '
-			'enqueue later, or behind another task (after)';
-	END IF;
-
+	v_has_attachments := payonce.check_task(add_task.kind, add_task.input,
+	    v_text, add_task.input_json, add_task.model, add_task.dedupe_key,
+	    add_task.customer, add_task.priority, v_at);
 	IF cardinality(add_task.after) > 0 THEN
 		SELECT array_agg(DISTINCT a.id) INTO v_parents
 		  FROM unnest(add_task.after) AS a(id);
@@ -170,7 +184,7 @@ BEGIN
 	    -- on one line, for JSON Lines output
 	    THEN replace(replace(add_task.input_json::text, E'\n', ''),
 	    E'\r', '')::json END;
-	v_attachments := CASE WHEN strpos(v_text, '"from": "attachment:') > 0
+	v_attachments := CASE WHEN v_has_attachments
 	    THEN payonce.attachments_in(add_task.input,
 	    add_task.step IS NOT NULL) END;
 	INSERT INTO payonce.generation_task (kind, input, model, dedupe_key,

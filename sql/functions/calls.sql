@@ -124,6 +124,32 @@ BEGIN
 	     WHERE t.id = c.task_id AND t.kind = p_kind);
 END $$;
 
+-- Locks a request against identical ones at other gateways.  False: it is taken.
+CREATE OR REPLACE FUNCTION payonce.lock_call(p_fingerprint text, p_identity text)
+RETURNS boolean LANGUAGE sql AS $$
+	SELECT pg_try_advisory_xact_lock('payonce.call'::regclass::oid::int,
+		hashtext(p_fingerprint))
+	   AND pg_try_advisory_xact_lock('payonce.call'::regclass::oid::int,
+		hashtext(coalesce(p_identity, p_fingerprint)))
+$$;
+
+-- Hands the tasks of new calls to p_host, or to any host if that is NULL.
+CREATE OR REPLACE FUNCTION payonce.call_announce(p_kind text, p_tasks bigint[],
+    p_host text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	-- With a single host there is nobody else to keep the tasks from.
+	IF EXISTS (SELECT FROM payonce.host h
+	    WHERE h.owner <> p_host AND h.left_at IS NULL) THEN
+		UPDATE payonce.generation_task t SET files_host = p_host
+		 WHERE t.id = ANY (p_tasks);
+	END IF;
+	PERFORM pg_notify('payonce_new', p_kind),
+	    set_config('synchronous_commit', NULL, true);
+END $$;
+
 -- Attaches a caller to an undelivered response, or orders a task.
 -- p_fingerprint, p_identity: see is_same_call().
 -- p_key: the caller's Idempotency-Key, which then alone decides.
@@ -160,10 +186,8 @@ BEGIN
 		PERFORM payonce.call_refuse_foreign(p_client, p_words);
 	END IF;
 	p_key := payonce.run_alias(p_key);
-	IF NOT pg_try_advisory_xact_lock('payonce.call'::regclass::oid::int,
-	    hashtext(coalesce(p_key, p_fingerprint))) OR NOT
-	    pg_try_advisory_xact_lock('payonce.call'::regclass::oid::int,
-	    hashtext(coalesce(p_key, p_identity, p_fingerprint))) THEN
+	IF NOT payonce.lock_call(coalesce(p_key, p_fingerprint),
+	    coalesce(p_key, p_identity)) THEN
 		RAISE lock_not_available;
 	END IF;
 	IF p_key IS NOT NULL THEN
@@ -176,8 +200,8 @@ BEGIN
 		  JOIN payonce.call c ON c.task_id = t.id
 		 WHERE t.dedupe_key = p_key;
 		IF NOT v_old.is_same THEN
-			RAISE EXCEPTION 'this Idempotency-Key stands for '
-			    'another request already (task %)', v_old.task_id
+			RAISE EXCEPTION 'this Idempotency-Key was already used '
+			    'for a different request (task %)', v_old.task_id
 			    USING ERRCODE = 'unique_violation';
 		END IF;
 	ELSE
@@ -222,12 +246,6 @@ BEGIN
 	    WHERE b.name = p_token);
 	task_id := payonce.call_order(p_kind, p_model, v_input, p_key,
 	    p_customer, v_is_large);
-	-- With a single host there is nobody else to keep the task from.
-	IF is_local AND EXISTS (SELECT FROM payonce.host h
-	    WHERE h.owner <> v_host AND h.left_at IS NULL) THEN
-		UPDATE payonce.generation_task t SET files_host = v_host
-		 WHERE t.id = call_admit.task_id;
-	END IF;
 	INSERT INTO payonce.call (task_id, client, fingerprint, gateway, token,
 	    is_detached, identity)
 	VALUES (task_id, p_client, p_fingerprint, p_gateway, p_token, false,
@@ -239,8 +257,7 @@ BEGIN
 	ELSE
 		INSERT INTO payonce.call_request VALUES (task_id, p_request);
 	END IF;
-	PERFORM pg_notify('payonce_new', p_kind);
-	PERFORM set_config('synchronous_commit', NULL, true);
+	PERFORM payonce.call_announce(p_kind, ARRAY[task_id], nullif(v_host, ''));
 EXCEPTION WHEN OTHERS THEN
 	state := SQLSTATE;
 	message := regexp_replace(SQLERRM, '^payonce: ', '');

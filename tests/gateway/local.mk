@@ -9,7 +9,7 @@ FULL_TESTS += tests/gateway/t_clients.sh
 FULL_TESTS += tests/gateway/t_stopping.py
 FULL_TESTS += tests/gateway/t_erase.sh
 FULL_TESTS += tests/gateway/t_large.py tests/gateway/t_launcher.py
-TESTS += tests/gateway/t_runs.py
+TESTS += tests/gateway/t_joint.py tests/gateway/t_runs.py
 TESTS += tests/gateway/t_api.py tests/gateway/t_callbacks.py \
 	tests/gateway/t_exact.py
 FULL_TESTS += tests/gateway/t_addresses.py
@@ -48,6 +48,7 @@ EXTRA_DIST += \
 	tests/gateway/hosts.py \
 	tests/gateway/t_hosts.sh \
 	tests/gateway/t_routing.py \
+	tests/gateway/t_joint.py \
 	tests/gateway/t_runs.py \
 	tests/gateway/t_keys.py \
 	tests/gateway/t_launcher.py \

@@ -357,7 +357,7 @@ START_TEST(search_path_is_pinned)
 	    " prorettype <> 'trigger'::regtype AND proname <> ALL ("
 	    "'{price_of,model_key,columns_fit,safe_jsonb,may_look_alike,"
 	    "server_timeline,server_place,is_task_of,is_held,host_of,"
-	    "formula,token_estimate,is_barred,task_head,"
+	    "formula,token_estimate,is_barred,task_head,check_task,lock_call,"
 	    "found_at,text_at,parse_json,keyword_fault,schema_fault,"
 	    "matches_regex,row_digest,batch_key,fold_case,respell,"
 	    "json_within,plain_meaning,rows_of,"
