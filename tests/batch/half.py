@@ -126,6 +126,13 @@ class Plain(Case):
         self.assertEqual(tasks, sorted(tasks, key=lambda task: task["turn"]))
         self.finish()
 
+    def test_many_vendor_batches_end_at_once(self):
+        self.fresh(80)
+        vendor.is_held = True
+        self.batch("--no-wait")
+        processes.wait(lambda: len(self.made()) == 20, "the creates")
+        self.finish()
+
     def test_split_by_bytes(self):
         site.db.execute("UPDATE payonce.batch_queue SET max_bytes = 3000 WHERE kind = 'chat'")
         self.addCleanup(site.db.execute, "UPDATE payonce.batch_queue SET max_bytes = 16777216")

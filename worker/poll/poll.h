@@ -95,6 +95,7 @@ struct poll {
 	struct poll_queue	 fetches;
 	unsigned int		 count;
 	unsigned int		 fetching;	/* downloads that run */
+	unsigned int		 unloading;	/* ended vendor batches */
 	int64_t			 turns;		/* left of this round: */
 	struct mono		 round_end;	/* poll.rate */
 	struct event		*ev_round;

@@ -11,10 +11,12 @@
 
 #include "common/log.h"
 #include "common/process/exitcodes.h"
+#include "provider/carrier.h"
 
 #define POLL_DELAY_MAX	300000	/* a Retry-After beyond it is not believed */
 #define POLL_TITLE_MS	1000
 #define POLL_STEP_MIN	30
+#define POLL_UNLOADS	12
 
 static void	poll_set_timer(struct poll_task *, int64_t delay_ms);
 static int64_t	poll_out_ms(const struct poll_task *);
@@ -239,6 +241,10 @@ poll_pump_one(struct poll *p)
 	struct poll_task *t = NULL;
 
 	if (http_running(p->http) >= max)
+		return false;
+	/* Any poll may end a vendor batch, whose results then take memory. */
+	if (provider_is_carrier(p->w->provider) &&
+	    p->unloading + http_running(p->http) >= POLL_UNLOADS)
 		return false;
 	if ((t = TAILQ_FIRST(&p->asks)) != NULL && poll_take_turn(p)) {
 		poll_ask(t);

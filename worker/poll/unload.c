@@ -39,7 +39,10 @@ static void	remove_upload(struct poll_task *);
 void
 unload_free(struct poll_task *t)
 {
-	if (t->unload != NULL && t->unload->lines != NULL)
+	if (t->unload == NULL)
+		return;
+	t->p->unloading--;
+	if (t->unload->lines != NULL)
 		(void)fclose(t->unload->lines);
 	mem_free(t->unload);
 	t->unload = NULL;
@@ -291,8 +294,10 @@ unload_begin(struct poll_task *t, struct body *last_poll)
 	mem_free(t->answer);
 	buf_init(&part, LIM_JSON);
 	if ((t->answer = buf_steal(&last_poll->text, NULL)) != NULL &&
-	    (t->unload = mem_alloc(sizeof(*t->unload))) != NULL)
+	    (t->unload = mem_alloc(sizeof(*t->unload))) != NULL) {
+		t->p->unloading++;
 		rc = carrier_read_unrun(t->p->w->provider, t->answer, &part);
+	}
 	if (rc == 0) {
 		t->unload->is_sent = true;
 		send_part(t, &part);
