@@ -294,13 +294,60 @@ class Instance(unittest.TestCase):
         again = shlex.join(["payonce", "run", "night", "--real-money", "--", *ask("tag1")])
         self.assertEqual(counts(finish(h.start("sh", "-ec", f"{steps}\n{again}"))), (1, 0))
 
-    def test_the_state_of_ba82f125_opens(self):
+    def path_of_ba82f125(self):
         build = subprocess.run([home.SOURCES / "tests/upgrade/build-release", "ba82f125"],
                                stdout=subprocess.PIPE, text=True, check=False)
         if build.returncode == 77:
-            return
-        h, old = self.enter(), pathlib.Path(build.stdout.strip())
-        old = f"{home.programs(old, old.parent)}:/usr/bin:/bin"
+            self.skipTest("that release is not in the history")
+        old = pathlib.Path(build.stdout.strip())
+        return f"{home.programs(old, old.parent)}:/usr/bin:/bin"
+
+    def test_a_run_and_a_text_batch_of_ba82f125_go_on_after_a_power_cut(self):
+        h, old = self.enter(), self.path_of_ba82f125()
+        keys = {"REPLICATE_API_TOKEN": REPLICATE_KEY, "REPLICATE_BASE_URL": h.till.url}
+        predict = replicate("r models/a/b/predictions -H 'Prefer: wait' -d \"$1\"",
+                            '{"input": {"prompt": "tag1 held"}}')
+        h.write("rows.csv", "tag\ntag2\ntag3 held\n")
+        h.write("loopback.conf", f"provider openai_chat {{ base = '{h.till.url}/v1' }}")
+        h.till.gate.clear()
+        h.start_run("video", *predict, PATH=old, **keys)
+        h.start("payonce", *BATCH, "--settings", "loopback.conf", PATH=old)
+        processes.wait(lambda: h.till.reached == {"tag1", "tag3"}, "both requests")
+
+        def statuses():
+            return sorted(line for state in h.states() for line in finish(h.start(
+                postgres.find_programs() / "psql", "-XAt", "-h", state / "run", "-U", "payonce",
+                "-c", "SELECT status FROM payonce.generation_task")).split())
+
+        processes.wait(lambda: statuses() == ["RUNNING", "SUBMITTED", "SUCCEEDED"], "the rows")
+        # That release has no keeper; the parent of its database server stands for it.
+        servers = [(state / "pg/postmaster.pid").read_text().split()[0] for state in h.states()]
+        processes.kill_family({os.getsid(int(processes.read_proc(pid, "stat").rpartition(") ")[2].split()[1]))
+                               for pid in servers})
+        h.cut_power()
+        h.till.gate.set()
+
+        class Storing(h.till.RequestHandlerClass):
+            """It has the lost completion, for a look-up."""
+
+            def do_GET(self):
+                if "/chat/completions" not in self.path:
+                    return super().do_GET()
+                job, = (job for job in h.till.jobs.values() if job["tag"] == "tag3")
+                stored = {"id": job["id"], "metadata": json.loads(job["request"])["metadata"],
+                          "choices": [{"message": {"content": job["answer"]}, "finish_reason": "stop"}]}
+                return self.reply(200, {"data": [stored]} if "?" in self.path else stored)
+
+        h.till.RequestHandlerClass = Storing
+        self.assertEqual(counts(h.run("video", *predict, **keys)), (1, 0))
+        h.write("rows.csv", "tag\ntag2\ntag3 held\ntag4\n")
+        finish(h.start("payonce", *BATCH))
+        self.assertEqual(re.findall(r"(tag\d) gen", (h.dir / "out/answers.csv").read_text()),
+                         ["tag2", "tag3", "tag4"])
+        self.assertEqual([len(answers) for answers in h.till.charges.values()], [1, 1, 1, 1])
+
+    def test_the_state_of_ba82f125_opens(self):
+        h, old = self.enter(), self.path_of_ba82f125()
         h.write("rows.csv", "tag\ntag2\ntag3\n")
         h.write("loopback.conf", f"provider openai_chat {{ base = '{h.till.url}/v1' }}")
         finish(h.start("payonce", *BATCH, "--settings", "loopback.conf", PATH=old))
