@@ -125,7 +125,7 @@ START_TEST(test_told)
 	    "budget all: 0.06 of 0.07 USD are used; "
 	    "budget all: 0.06 of 0.07 USD are used, and nothing more fits");
 	ck_assert_ptr_nonnull(strstr(suite_cli("status", NULL),
-	    "budget all is spent: $0.06 of $0.07; it turns in "));
+	    "budget all is spent: $0.06 of $0.07; it resets in "));
 	ck_assert_ptr_nonnull(strstr(suite_cli("status", NULL),
 	    "back: by itself in "));
 	rig->kinds = rig_printf(kinds, "0.10");

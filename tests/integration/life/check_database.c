@@ -150,7 +150,8 @@ START_TEST(test_unsafe_meanwhile)
 	    PQdb(rig->db));
 	(void)rig_sql(rig, "SELECT count(pg_terminate_backend(pid)) FROM "
 	    "pg_stat_activity WHERE " OTHERS);
-	rig_wait_log(rig, 10000, "claims nothing: synchronous_commit is off");
+	rig_wait_log(rig, 10000, "not claiming tasks: synchronous_commit is "
+	    "off");
 	if (worker != 0)
 		(void)kill(worker, SIGCONT);	/* its lease may be over */
 	task = rig_enqueue(rig, "image", NULL);
