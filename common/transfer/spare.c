@@ -55,6 +55,8 @@ struct spares {
 	char			*origin;	/* of the last request */
 	struct spare		 list[SPARES];
 	int64_t			 limit_ms;
+	int64_t			 proven_ms;
+	int			 trial_fd;	/* of spare_limit_try(), or -1 */
 	int64_t			 handshake_ms;
 	int64_t			 lasted_ms[2];	/* the last two requests */
 	struct mono		 sent_at;	/* unset: no request is out */
@@ -188,6 +190,22 @@ spares_open(struct spares *s)
 	(void)http_start(s->http, HTTP_SPARE, &request, &p->call);
 }
 
+static bool
+spare_is_open(const struct spare *p)
+{
+	struct pollfd closed = { .fd = p->fd, .events = POLLIN };
+
+	return poll(&closed, 1, 0) == 0;
+}
+
+/* A request must reach the server before the proven age, after its mark. */
+static bool
+spare_is_proven(const struct spare *p, struct mono now)
+{
+	return mono_diff_ms(now, p->ready_at) + p->all->handshake_ms +
+	    SPARE_SLACK_MS <= p->all->proven_ms;
+}
+
 /* Drops the spares that are too old, and returns the youngest or NULL. */
 static struct spare *
 spares_sweep(struct spares *s, struct mono now)
@@ -195,8 +213,15 @@ spares_sweep(struct spares *s, struct mono now)
 	struct spare *youngest = NULL;
 
 	s->limit_ms = spare_limit_ms(s->limit_path);
+	s->proven_ms = spare_limit_proven_ms(s->limit_path);
 	for (struct spare *p = s->list; p < s->list + SPARES; p++) {
-		if (mono_diff_ms(now, p->ready_at) >= s->limit_ms)
+		const int64_t age_ms = mono_diff_ms(now, p->ready_at);
+
+		if (p->fd != -1 && age_ms > s->proven_ms && spare_is_open(p)) {
+			s->proven_ms = age_ms;
+			spare_limit_prove(s->limit_path, age_ms);
+		}
+		if (age_ms >= s->limit_ms)
 			spare_drop(p);
 		if (p->fd != -1 && (youngest == NULL ||
 		    mono_is_before(youngest->ready_at, p->ready_at)))
@@ -236,6 +261,14 @@ spares_on_tend(evutil_socket_t fd, short what, void *arg)
 
 	(void)fd;
 	(void)what;
+	if (s->trial_fd != -1 && mono_is_set(s->sent_at)) {
+		const int64_t left_ms = s->handshake_ms + SPARE_RESET_MS -
+		    mono_diff_ms(now, s->sent_at);
+
+		next_ms = sooner(next_ms, left_ms);
+		if (left_ms <= 0)
+			fd_close(&s->trial_fd);
+	}
 	if (last != NULL && !last->is_renewed) {
 		const int64_t lead_ms = s->handshake_ms + SPARE_SLACK_MS;
 		const int64_t left_ms = s->limit_ms -
@@ -273,6 +306,7 @@ spares_new(struct event_base *base, struct http *http, const char *limit_path,
 	s->base = base;
 	s->http = http;
 	s->is_lazy = is_lazy;
+	s->trial_fd = -1;
 	for (struct spare *p = s->list; p < s->list + SPARES; p++) {
 		p->all = s;
 		p->fd = -1;
@@ -302,9 +336,35 @@ spares_free(struct spares *s)
 		(void)curl_share_cleanup(s->cache);
 	if (s->ev_tend != NULL)
 		event_free(s->ev_tend);
+	fd_close(&s->trial_fd);
 	mem_free(s->limit_path);
 	mem_free(s->origin);
 	mem_free(s);
+}
+
+/*
+ * libcurl chooses among the cached connections, so each must be fit for use.
+ * If none is proven and another worker has the trial, they stay as evidence.
+ */
+static bool
+spares_offer(struct spares *s)
+{
+	const struct mono now = mono_now();
+	const struct spare *youngest = spares_sweep(s, now);
+
+	if (youngest == NULL)
+		return false;
+	if (spare_is_proven(youngest, now)) {
+		for (struct spare *p = s->list; p < s->list + SPARES; p++)
+			if (!spare_is_proven(p, now))
+				spare_drop(p);
+		return true;
+	}
+	/* The last trial may have lowered the limit just now. */
+	s->trial_fd = spare_limit_try(s->limit_path);
+	if (s->trial_fd != -1 && spares_sweep(s, now) == NULL)
+		fd_close(&s->trial_fd);
+	return s->trial_fd != -1;
 }
 
 bool
@@ -316,15 +376,13 @@ spares_begin(struct spares *s, const struct http_call *c)
 	mem_free(s->origin);
 	s->origin = mem_strndup(url, scheme + strcspn(url + scheme, "/?#"));
 	return curl_easy_setopt(c->easy, CURLOPT_SHARE, s->cache) == CURLE_OK &&
-	    spares_sweep(s, mono_now()) != NULL;
+	    spares_offer(s);
 }
 
 static bool
 spare_take(struct spare *p, struct http_call *c)
 {
-	struct pollfd closed = { .fd = p->fd, .events = POLLIN };
-
-	if (poll(&closed, 1, 0) != 0 || !spare_set_low_water(p, 1))
+	if (!spare_is_open(p) || !spare_set_low_water(p, 1))
 		return false;
 	memcpy(c->sockets, p->call.sockets, sizeof(c->sockets));
 	p->all->taken_ready_at = p->ready_at;
@@ -380,11 +438,12 @@ spares_end(struct spares *s, const struct http_call *c)
 	const struct mono now = mono_now();
 	const int64_t lasted_ms = mono_diff_ms(now, s->sent_at);
 
-	if (!mono_is_set(s->sent_at))
-		return;
 	if (spares_is_to_blame(s, c, lasted_ms))
 		spares_note_closed(s, mono_diff_ms(s->sent_at,
 		    s->taken_ready_at));
+	fd_close(&s->trial_fd);
+	if (!mono_is_set(s->sent_at))
+		return;
 	s->lasted_ms[1] = mono_is_set(s->idle_at) ? s->lasted_ms[0] : lasted_ms;
 	s->lasted_ms[0] = lasted_ms;
 	s->idle_at = mono_add_ms(now, SPARE_WARM_MS);

@@ -21,6 +21,7 @@ from harness.server import Handler, Server
 
 REQUESTS = int(sys.argv[1]) if sys.argv[1:] else 300
 SILENCE = int(sys.argv[2]) if sys.argv[2:] else 10
+LOCK_STEP = range(1800, 2100, 50)
 TOP = SANDBOX / "front"
 NGINX, HAPROXY, STRICT, PROXY = (free_port() for _ in range(4))
 REPLY = json.dumps({"choices": [{"finish_reason": "stop", "message": {"content": "a"}}]}).encode()
@@ -119,6 +120,7 @@ processes.serve("tinyproxy", "-d", "-c", TOP / "tinyproxy")
 links = {name: Link(NGINX) for name in ("usual", "off", "proxied", "long", "nginx")} | {
     "haproxy": Link(HAPROXY),
     "strict": Link(STRICT),
+    **{f"step{ms}": Link(STRICT) for ms in LOCK_STEP},
     "forgets": Link(NGINX, SILENCE),
 }
 MORE = {"off": "spare_connections = no", "proxied": f'proxy = "http://127.0.0.1:{PROXY}"'}
@@ -133,7 +135,7 @@ def kind(name):
     return f"""provider x_{name} {{ like = openai_compatible  key = openai
         base = "https://127.0.0.1:{links[name].port}/v1"  ca_file = "{TOP}/cert"
         submit {{ header = {{'X-Task: {{task}}'}} }} {MORE.get(name, "")} }}
-        kind {name} {{ provider = x_{name}  model = m  concurrency = 24 }}\n"""
+        kind {name} {{ provider = x_{name}  model = m  concurrency = {4 if "step" in name else 24} }}\n"""
 
 
 def enqueue(name, ms, count=1):
@@ -197,6 +199,14 @@ for ms in (1800, 1900, 2000):
     enqueue("strict", ms, 8)
     wait(lambda: is_idle("strict"))
 assert count("strict", "OUTCOME_UNKNOWN", "FAILED") == parked
+
+# Many callers in lock-step meet that moment together, at a provider that is new to the host.
+for ms in LOCK_STEP:
+    enqueue(f"step{ms}", ms, 12)
+for ms in LOCK_STEP:
+    wait(lambda ms=ms: is_idle(f"step{ms}"))
+losses = [count(f"step{ms}", "OUTCOME_UNKNOWN", "FAILED") for ms in LOCK_STEP]
+assert max(losses) <= 1, losses
 
 for name, server, number in (("nginx", nginx, signal.SIGHUP), ("haproxy", haproxy, signal.SIGUSR2)):
     enqueue(name, 200, REQUESTS)
