@@ -45,7 +45,7 @@ SELECT *, bool_or(rank = 0) OVER () AS is_held
 	 GROUP BY kind, n
 	UNION ALL
 	SELECT 6, count(*), 'a look-up',
-	       'the provider is asked whether it has requests that got: '
+	       'requests are being looked up at the provider, after: '
 		|| min(coalesce(e.detail, e.reason))
 	  FROM payonce.generation_task g,
 	       LATERAL (

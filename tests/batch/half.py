@@ -522,6 +522,24 @@ class Surroundings(Case):
         site.db.execute("SELECT payonce.expire_tasks(0, 0, false, %s, false)", carrier - 1)
         self.assertEqual(site.db.rows("SELECT FROM payonce.vendor_batch WHERE carrier = %s", carrier), [])
 
+    def test_vendor_batches_of_05820be8_are_collected(self):
+        built = subprocess.run([SOURCES / "tests/upgrade/build-release", "05820be8"],
+                               stdout=subprocess.PIPE, text=True, check=False)
+        if built.returncode == 77:
+            return print("SKIP: the previous release cannot be built")
+        old, started = pathlib.Path(built.stdout.strip()), []
+        site.replace_release(old, old.parent)
+        try:
+            for kind in "chat", "claude", "gemini":
+                self.fresh(kind=kind)
+                self.send()
+                started.append((kind, self.name, self.rows))
+        finally:
+            site.replace_release(site.build, SOURCES)
+        for self.kind, self.name, self.rows in started:
+            self.finish()
+        return None
+
     def test_previous_release_leaves_them_alone(self):
         built = subprocess.run([SOURCES / "tests/upgrade/build-release", "ba82f125"],
                                stdout=subprocess.PIPE, text=True, check=False)

@@ -97,6 +97,17 @@ class Site(installation.Installation):
         self.host.payonce("reload")
         return key
 
+    def replace_release(self, build: pathlib.Path, sources: pathlib.Path) -> None:
+        """Kills the host, and starts it with the programs and provider files of that build."""
+        self.host.kill()
+        for name in installation.PROGRAMS:
+            (self.top / "bin" / name).unlink()
+            shutil.copy(build / name, self.top / "bin")
+        for path in (self.top / "providers").iterdir():
+            shutil.copy(sources / "etc/providers.d" / path.name, path)
+        self.host.start()
+        self.host.wait_until_ready()
+
     def start_release(self, build: pathlib.Path) -> installation.Host:
         """A host of an earlier release, which serves the kind chat."""
         old, settings = processes.directory(self.top / "old"), self.settings
