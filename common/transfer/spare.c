@@ -56,7 +56,7 @@ struct spares {
 	struct spare		 list[SPARES];
 	int64_t			 limit_ms;
 	int64_t			 proven_ms;
-	int			 trial_fd;	/* of spare_limit_try(), or -1 */
+	int			 trial_fd;	/* spare_limit_try() */
 	int64_t			 handshake_ms;
 	int64_t			 lasted_ms[2];	/* the last two requests */
 	struct mono		 sent_at;	/* unset: no request is out */

@@ -7,9 +7,9 @@
  * start later.  The size of a file is the age in milliseconds at which a spare
  * was closed: one system call reads or writes it, and no lock is needed.
  *
- * Callers in lock-step could all meet a short timeout at once.  So a second file
- * has the greatest age at which a spare was seen open.  Only the holder of its
- * lock goes beyond that age, and a short timeout parks at most that one request.
+ * Callers in lock-step could all meet a short timeout at once.  So a second
+ * file has the greatest age at which a spare was seen open.  Only the holder of
+ * its lock goes beyond that age, so a short timeout parks at most one request.
  */
 #include "common/transfer/spare_limit.h"
 
