@@ -18,6 +18,7 @@
 
 enum {
 	QUIET_MS = 2000,
+	STOP_MS = 3000,		/* to close a stream at its stop reason */
 	RETRY_MS = 10000,	/* an SDK's longest backoff is 8 s */
 	DAY_S = 86400,
 	BACKLOG_MAX = 128 << 10
@@ -35,6 +36,17 @@ backlog(const struct caller *c)
 	return evbuffer_get_length(bufferevent_get_output(events_of(c)));
 }
 
+/*
+ * A client that waits for the end of the stream has not taken the stop reason
+ * as the end.  It gets an error if we cut the stream, or if it times out.
+ */
+static bool
+has_stopped(const struct caller *c)
+{
+	return c->has_stop && c->state != CALLER_CUTTING && backlog(c) == 0 &&
+	    mono_diff_ms(mono_now(), c->written_at) < STOP_MS;
+}
+
 /* A client that closes with unread bytes sends a reset: TCP_CLOSE. */
 static bool
 is_received(const struct caller *c)
@@ -43,8 +55,7 @@ is_received(const struct caller *c)
 	socklen_t	 len = sizeof(info);
 	int		 left = 0, fd = bufferevent_getfd(events_of(c));
 
-	return (c->state == CALLER_WRITTEN || (c->has_stop &&
-	    backlog(c) == 0)) &&
+	return (c->state == CALLER_WRITTEN || has_stopped(c)) &&
 	    getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
 	    info.tcpi_state != TCP_CLOSE && ioctl(fd, SIOCOUTQ, &left) == 0 &&
 	    left == 0;

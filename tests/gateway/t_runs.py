@@ -7,9 +7,12 @@ import contextlib
 import http.client
 import itertools
 import json
+import os
 import pathlib
 import re
+import signal
 import sys
+import time
 import unittest
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
@@ -261,6 +264,45 @@ class Runs(unittest.TestCase):
             self.assertEqual(len(set(samples)), count)
             self.assertEqual(self.sample(attempt, f"gap={gap}", RETRY), samples[-1:])
         self.assertEqual(len(self.charges), 46)
+
+    def stalled(self, attempt):
+        """A stream that has been read up to its stop reason, and its request."""
+        till.gate.clear()
+        request = ((f"/run/{self.tag}/{attempt}" if attempt else "") + CHAT,
+                   {"model": "gpt-4o-mini", "stream": True, "messages": [f"{self.tag} stalls"]})
+        connection = send(*request)
+        self.addCleanup(connection.close)
+        reply, text = connection.getresponse(), b""
+        while b'"stop"' not in text:
+            text += reply.read1()
+        return connection, reply, request
+
+    def test_a_stream_that_is_cut_after_its_stop_reason_is_not_bought_again(self):
+        for count, attempt in enumerate((None, "a"), 1):
+            _, reply, request = self.stalled(attempt)
+            title = f"submit task {reply.headers['x-payonce-task']} "
+            (worker,) = (p for p in north.processes() + south.processes() if title in p.title)
+            os.kill(worker.pid, signal.SIGKILL)
+            self.assertRaises(http.client.IncompleteRead, reply.read)
+            till.gate.set()
+            # A stopping gateway reports at once what it would after ten seconds.
+            north.signal()
+            north.supervisor.wait()
+            north.start()
+            processes.wait(lambda: is_serving(north), "the gateway")
+            north.wait_until_ready()
+            self.assertEqual((call(*request).status, len(self.charges)), (424, count))
+
+    def test_a_caller_that_times_out_after_the_stop_reason_gets_the_same_stream(self):
+        connection, reply, request = self.stalled(None)
+        time.sleep(3.5)  # The caller's read timeout.
+        reply.close()
+        connection.close()
+        retry = send(*request)
+        reply = retry.getresponse()
+        till.gate.set()
+        self.assertEqual((b"[DONE]" in reply.read(), len(self.charges)), (True, 1))
+        retry.close()
 
     def test_the_retry_of_a_refused_sample_does_not_get_the_one_before(self):
         for attempt in None, "a":

@@ -4,6 +4,7 @@ It serves OpenAI's, Anthropic's, Gemini's, Bedrock's, Replicate's and fal's APIs
 has the number of its charge.  Words in a request:
 
     held        the response waits until the gate is open
+    stalls      a chat stream waits for the gate after its stop reason
     takes=S     it takes S seconds
     gap=S       a stream's events are S seconds apart
     steps=N     with tools, a tool is called until N have results
@@ -168,6 +169,8 @@ class TillHandler(Handler):
             self.pause(self.tag)
         self.event(json.dumps(head | {"usage": CHAT_USAGE, "choices": [
             {"index": 0, "delta": {}, "finish_reason": end}]}))
+        if "stalls" in self.text:
+            self.pause(self.tag)
         self.event("[DONE]")
         self.wfile.write(b"0\r\n\r\n")
 
