@@ -63,6 +63,8 @@ struct gateway {
 	struct lane		 lanes[LANES];
 	struct mono		 now;		/* when the batch was filled */
 	bool			 is_flush_due;
+	bool			 is_tick_due;	/* a flush that can wait */
+	struct mono		 filled_at;	/* the last transaction */
 	bool			 has_lease;
 	struct mono		 renew_at;
 	char			 number[ID_TEXT];	/* of the lease */

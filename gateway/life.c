@@ -46,6 +46,7 @@ enum {
 	UNREPORTED_MS = 2000,	/* less than a lease; see call_admit() */
 	RECENT_MS = 100,
 	BUSY_CALLS = 6,		/* so many recent calls in flight */
+	BUSY_MS = 30,		/* between two transactions of ticks */
 	LANE_BYTES = 2 << 20	/* a transaction takes no call after so many */
 };
 
@@ -185,12 +186,16 @@ life_fill_lane(void *arg)
 /*
  * Calls that are admitted together are also claimed, marked and ended together,
  * and a statement costs the database far more than a row.  So on a busy gateway
- * new calls wait for each other, at most until the next tick.
+ * new calls wait for each other, at most for two ticks.
  */
 static bool
-is_worth_admitting(unsigned int waiting, unsigned int recent)
+is_worth_sending(const struct gateway *g, unsigned int waiting,
+    unsigned int recent)
 {
-	return waiting > 0 && (recent < BUSY_CALLS || waiting >= recent);
+	if (recent < BUSY_CALLS)
+		return waiting > 0 || g->is_tick_due;
+	return waiting >= recent || (g->is_tick_due &&
+	    mono_diff_ms(g->now, g->filled_at) >= BUSY_MS);
 }
 
 void
@@ -216,9 +221,11 @@ life_fill(void *arg)
 			    NULL || buf_left(&c->order.words) > 0;
 		}
 	}
-	if (!is_worth_admitting(waiting, recent) && !g->is_flush_due)
+	if (!is_worth_sending(g, waiting, recent) && !g->is_flush_due)
 		return;
-	g->is_flush_due |= needs_flush;
+	g->is_flush_due |= needs_flush || g->is_tick_due;
+	g->is_tick_due = false;
+	g->filled_at = g->now;
 	/* A renewal tells other gateways that all disconnects are reported. */
 	if (!has_unreported || !g->has_lease ||
 	    mono_diff_ms(g->now, g->renew_at) > UNREPORTED_MS)
@@ -260,8 +267,10 @@ life_tick(struct gateway *g)
 		}
 	}
 	if (!TAILQ_EMPTY(&g->calls) || buf_left(&g->objects) > 0 ||
-	    buf_left(&g->refusals) > 0)
-		call_flush(g);
+	    buf_left(&g->refusals) > 0) {
+		g->is_tick_due = true;
+		batch_request(g->batch);
+	}
 }
 
 void

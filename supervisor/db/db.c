@@ -421,20 +421,43 @@ db_send_all(struct db *db)
 }
 
 /*
- * Tasks that were claimed together ask for their marks within moments of each
- * other.  Waiting for the last one saves a statement and a commit for each.
- * Returns how much longer the writes wait; a slow preparation is not awaited.
+ * A gateway's caller has its response before the task ends.  So nobody waits
+ * for that write, unless the kind is full.
+ */
+static bool
+has_only_ends_of_calls(const struct db_queue *q)
+{
+	const struct task *t = NULL;
+
+	TAILQ_FOREACH(t, &q->tasks, op_link)
+		if (t->op != OP_DONE || t->request == NULL ||
+		    t->kind->inflight < DB_BUSY_CALLS ||
+		    t->kind->inflight >= kind_limit(t->kind))
+			return false;
+	return true;
+}
+
+/*
+ * How much longer the writes wait for marks to share their statement and
+ * commit.  Tasks that were claimed together ask for theirs within moments of
+ * each other; one that takes longer to prepare is not awaited.
  */
 static int64_t
 marks_wait_ms(const struct db *db, struct mono now)
 {
 	const struct db_queue *q = &db->queues.q[LANE_WRITE];
-	const struct mono assigned_at = db->super->assigned_at;
+	const struct super *super = db->super;
+	struct mono since = q->since;
 
-	if (db->super->ntasks[TS_SUBMIT] == 0 || q->count >= DB_GATHER_MAX)
+	if (q->count >= DB_GATHER_MAX)
 		return 0;
-	return DB_MARKS_MS - mono_diff_ms(now, mono_is_before(q->since,
-	    assigned_at) ? q->since : assigned_at);
+	if (!has_only_ends_of_calls(q)) {
+		if (super->ntasks[TS_SUBMIT] == 0)
+			return 0;
+		if (mono_is_before(super->assigned_at, since))
+			since = super->assigned_at;
+	}
+	return DB_GATHER_MS - mono_diff_ms(now, since);
 }
 
 /*

@@ -21,8 +21,8 @@
 #define DB_CONNS	2		/* that work; one more listens */
 #define DB_BATCH_MAX	500		/* tasks in one statement */
 #define DB_BATCH_BYTES	(8u << 20)	/* of results in one statement */
-#define DB_GATHER_MS	20		/* while another connection works */
-#define DB_MARKS_MS	10		/* while workers prepare more marks */
+#define DB_GATHER_MS	20		/* a write waits for others */
+#define DB_BUSY_CALLS	4		/* in flight: more marks will follow */
 #define DB_GATHER_MAX	64		/* as many tasks do not wait for it */
 #define DB_PARAMS_MAX	17
 #define DB_ANSWER_MS	30000		/* a silent connection is dead */
