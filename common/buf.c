@@ -196,12 +196,14 @@ buf_grow(struct buf *b, size_t n)
 		cap = cap > b->max / 2 ? b->max : cap * 2;
 	if (cap > b->max)
 		cap = b->max;
-	if (cap == SIZE_MAX || (data = mem_alloc(cap + 1)) == NULL)
+	/* Not zeroed, so that a reserve takes no pages until it is used. */
+	if (cap == SIZE_MAX || (data = mem_grow(NULL, cap + 1, 1)) == NULL)
 		return PO_ENOMEM;
 	if (b->data != NULL) {
 		memcpy(data, b->data + b->off, used);
 		mem_free_secret(b->data, b->cap + 1);
 	}
+	data[used] = '\0';
 	b->data = data;
 	b->off = 0;
 	b->len = used;

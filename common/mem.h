@@ -22,6 +22,8 @@ char	*mem_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void	 mem_free(void *p);
 /* mem_free_secret() zeroes len bytes (explicit_bzero) before it frees. */
 void	 mem_free_secret(void *p, size_t len);
+/* mem_trim() returns free pages to the kernel. */
+void	 mem_trim(void);
 
 /*
  * mem_fail_after() makes the n-th allocation from now fail (1 = the next);

@@ -244,6 +244,7 @@ conn_fill(struct conn *conn, bool *ret_ended)
 			return 0;
 		}
 		conn->in.len += (size_t)len;
+		room[len] = '\0';
 		if ((size_t)len < CONN_READ_LEN)
 			return 0;
 	}

@@ -130,6 +130,13 @@ provider_compile(const struct desc *d, struct provider **ret,
 	return rc;
 }
 
+int
+provider_compile_plain(const struct desc *d, struct provider **ret,
+    char **ret_error)
+{
+	return compile_one(d, NULL, ret, ret_error);
+}
+
 static void
 free_one(struct provider *p)
 {

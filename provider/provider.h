@@ -66,6 +66,9 @@ struct provider;
  */
 int	 provider_compile(const struct desc *, struct provider **ret,
 	    char **ret_error);
+/* The same without its carrier, which takes as much memory again. */
+int	 provider_compile_plain(const struct desc *, struct provider **ret,
+	    char **ret_error);
 void	 provider_free(struct provider **);
 
 bool		 provider_is_sync(const struct provider *);

@@ -370,18 +370,21 @@ loop_take_setup(struct worker *w, const struct msg_setup *m)
 static int
 loop_take_provider(struct worker *w, struct mp_bytes bytes)
 {
+	const bool is_carrier = strstr(w->provider_name, CARRIER_PROVIDER) !=
+	    NULL;
 	struct desc *desc = NULL;
 	char *error = NULL;
 	int rc = 0;
 
 	if ((rc = desc_deserialize(bytes.p, bytes.len, &desc)) < 0)
 		return rc;
-	if ((rc = provider_compile(desc, &w->provider, &error)) < 0)
+	rc = is_carrier ? provider_compile(desc, &w->provider, &error) :
+	    provider_compile_plain(desc, &w->provider, &error);
+	if (rc < 0)
 		log_warnx("provider=%s cannot be compiled: %s",
 		    w->provider_name,
 		    error != NULL ? error : po_strerror(rc));
-	if (provider_carrier(w->provider) != NULL && w->provider_name != NULL &&
-	    strstr(w->provider_name, CARRIER_PROVIDER) != NULL)
+	if (provider_carrier(w->provider) != NULL)
 		w->provider = provider_carrier(w->provider);
 	mem_free(error);
 	desc_free(&desc);

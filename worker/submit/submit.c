@@ -167,6 +167,9 @@ submit_end(struct submit *s, bool is_stored)
 	s->is_unwritten = false;
 	s->gate = SUBMIT_GATE_CLOSED;
 	s->tries = 0;
+	/* Most workers that are forked for a burst get only one request. */
+	if (s->w->is_forked && !s->has_used_key)
+		mem_trim();
 	s->has_used_key = true;
 	submit_set_state(s, SUBMIT_STATE_IDLE);
 	job_done(&s->job);

@@ -17,7 +17,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 const [dir, payonce, tls, groups] = process.argv.slice(2);
 const pem = tls ? fs.readFileSync(`${dir}/../vendor.pem`) : undefined;
 const usage = { prompt_tokens: 9, completion_tokens: 9 };
-let serial = 0;
+let serial = 0, onArrival;
 
 async function answer(request, response) {
 	// A large body is not parsed, since the callers share this process.
@@ -28,6 +28,7 @@ async function answer(request, response) {
 	    stream ? "text/event-stream" : "application/json");
 	if (stream)
 		response.write('data: {"choices":[{"delta":{"content":"a"}}]}\n\n');
+	await onArrival?.();
 	if (ms > 1)
 		await sleep(ms);
 	response.end(stream ? "data: [DONE]\n\n" : JSON.stringify({ usage,
@@ -228,6 +229,22 @@ async function added(count, ms) {
 	return (way) => times[all.indexOf(way)] - times[0];
 }
 
+// The vendor holds that many calls until all have arrived.
+async function memoryInFlight(way, count) {
+	const held = [];
+	let megabytes;
+	onArrival = () => new Promise((respond) => {
+		if (held.push(respond) < count)
+			return;
+		megabytes = memory(pids[way][0]);
+		for (const one of held)
+			one();
+	});
+	await seconds(count, () => call(way));
+	onArrival = undefined;
+	return megabytes;
+}
+
 const parts = {
 	async aims() {
 		const table = {}, turns = [], megabytes = {};
@@ -249,15 +266,13 @@ const parts = {
 		row("added to 0.3 s, 80 ms away, ms", await added(15, 300), "20");
 		row("added to 30 s, 80 ms away, ms", await added(1, 30000), "20");
 		await configure(nearby);
-		for (const way of gateways) {
-			await seconds(atOnce, () => call(way, 5000));
-			megabytes[way] = memory(pids[way][0]);
-		}
+		for (const way of gateways)
+			megabytes[way] = await memoryInFlight(way, atOnce);
 		row(`${atOnce} calls at once, MB`, (way) => megabytes[way],
 		    "ba82f125's");
 		console.table(table);
 		console.log("load:", ...os.loadavg());
-		console.log("tasks/s beside graphile-worker: tests/bench/run peer");
+		console.log("tasks/s beside graphile-worker: tests/bench/run life");
 	},
 	async cpu() {
 		for (let turn = 0; turn < 3; turn++)
@@ -313,8 +328,7 @@ const parts = {
 	async burst() {
 		for (const way of all) {
 			const took = await seconds(1000, () => call(way, 5000));
-			console.log(`1000 calls of 5 s: ${way} ${took.toFixed(1)} s`,
-			    way in pids ? `${memory(pids[way][0]).toFixed(0)} MB` : "");
+			console.log(`1000 calls of 5 s: ${way} ${took.toFixed(1)} s`);
 		}
 	},
 };
