@@ -1,1 +1,0 @@
--- Only functions change: they do less work for each gateway call.
