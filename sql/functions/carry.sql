@@ -214,6 +214,11 @@ BEGIN
 	  FROM jsonb_array_elements(p_part->'lines') l,
 	       LATERAL (SELECT v_tasks[(l->>'n')::int]) r(id)
 	 WHERE r.id = ANY (v_ids);
+	-- If a failover lost the mark, the worker's report has restored only the carrier's.
+	PERFORM payonce.board_rows(p_host, b, r.ids, c)
+	   FROM payonce.generation_task c, (SELECT array_agg(u.id)
+		FROM payonce.rows_of(b) u WHERE NOT u.is_marked) r(ids)
+	  WHERE c.id = b.carrier AND r.ids IS NOT NULL;
 	PERFORM payonce.end_rows(p_host, v_ended);
 	-- In commits that were lost, a waived host may have sent these rows again.
 	IF EXISTS (SELECT FROM payonce.generation_task c
@@ -315,9 +320,9 @@ BEGIN
 		    c.decided_by);
 	ELSIF c.status = 'SUBMITTED' THEN
 		PERFORM payonce.board_rows(p_host, b, ARRAY(SELECT r.id
-		    FROM payonce.rows_of(b) r WHERE r.status = 'OUTCOME_UNKNOWN'), c);
+		    FROM payonce.rows_of(b) r WHERE r.status <> 'SUBMITTED'), c);
 	ELSE
-		-- Only a waived host leaves a marked carrier with unmarked rows.
+		-- Lost commits can leave a marked carrier with unmarked rows.
 		PERFORM payonce.board_rows(p_host, b, ARRAY(SELECT r.id
 		    FROM payonce.rows_of(b) r WHERE r.status = 'RUNNING'), c);
 		PERFORM payonce.end_rows_alike(p_host, ARRAY(SELECT r.id

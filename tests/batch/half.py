@@ -107,6 +107,18 @@ class Plain(Case):
         self.assertIn("nothing new", self.batch(half=False))
         self.assert_bought_once()
 
+    def test_rows_whose_mark_was_lost_end_under_the_carriers(self):
+        self.send()
+        processes.wait(lambda: site.db.ask("""SELECT FROM payonce.vendor_batch
+            WHERE carrier = %s AND followed = 'SUBMITTED'""", self.carrier()["id"]), "a tick")
+        site.db.execute("""SET LOCAL session_replication_role = replica;
+            UPDATE payonce.generation_task SET status = 'RUNNING', submit_started_at = NULL,
+                submitted_at = NULL, remote_request_id = NULL
+             WHERE input::text LIKE %s""", f"%row:{self.name}-%")
+        self.finish()
+        self.assertEqual({task["submit_started_at"] for task in self.tasks()},
+                         {self.carrier()["submit_started_at"]})
+
     def test_one_commit_marks_all(self):
         self.send()
         self.assertEqual(site.db.rows("""SELECT count(*) AS marks, count(DISTINCT xmin::text) AS commits
