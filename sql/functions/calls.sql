@@ -337,6 +337,29 @@ BEGIN
 		WHERE i.noted_at > v_seen AND i.lifted_at IS NOT NULL);
 END $$;
 
+-- Ends these locked, unmarked tasks and frees their keys.  A caller who still
+-- waits for one is told to retry.
+CREATE OR REPLACE FUNCTION payonce.cancel_unsent_calls(p_host text, p_ids bigint[])
+RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF p_ids = '{}' THEN
+		RETURN;
+	END IF;
+	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
+	    reason, host)
+	SELECT t.id, t.attempt, t.status, 'CANCELED', 'caller_left', p_host
+	  FROM payonce.generation_task t WHERE t.id = ANY (p_ids);
+	UPDATE payonce.generation_task t
+	   SET status = 'CANCELED', reason = 'caller_left', detail = NULL,
+	       dedupe_key = NULL, lease_owner = NULL, lease_expires_at = NULL,
+	       finished_at = clock_timestamp(), updated_at = clock_timestamp()
+	 WHERE t.id = ANY (p_ids);
+	PERFORM payonce.settle(p_host, p_ids, NULL, true);
+END $$;
+
 -- Cancels the tasks that are about to be marked although nobody can receive their
 -- response: calls without a key whose caller or gateway is gone.  Until then
 -- they keep their place in the queue for a retry.  p_changes is that of write().
@@ -372,19 +395,7 @@ BEGIN
 		 ORDER BY p.id DESC LIMIT 1), t.dedupe_key IS NULL
 		OR payonce.run_is_left(t.job_id, t.dedupe_key))
 	     FOR NO KEY UPDATE OF t, c SKIP LOCKED);
-	IF v_ids = '{}' THEN
-		RETURN;
-	END IF;
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
-	    reason, host)
-	SELECT t.id, t.attempt, t.status, 'CANCELED', 'caller_left', p_host
-	  FROM payonce.generation_task t WHERE t.id = ANY (v_ids);
-	UPDATE payonce.generation_task t
-	   SET status = 'CANCELED', reason = 'caller_left', detail = NULL,
-	       dedupe_key = NULL, lease_owner = NULL, lease_expires_at = NULL,
-	       finished_at = clock_timestamp(), updated_at = clock_timestamp()
-	 WHERE t.id = ANY (v_ids);
-	PERFORM payonce.settle(p_host, v_ids, NULL, true);
+	PERFORM payonce.cancel_unsent_calls(p_host, v_ids);
 END $$;
 
 -- Those of these calls whose task is in flight, but has no host that works on it.

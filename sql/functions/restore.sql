@@ -171,6 +171,25 @@ BEGIN
 	END IF;
 END $$;
 
+-- Ends a call that a restored one replaces, so that its caller retries and
+-- attaches to that.  False if it was sent, or if its caller has the task number.
+CREATE OR REPLACE FUNCTION payonce.supersede_call(p_host text, p_task bigint)
+RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	PERFORM FROM payonce.generation_task t JOIN payonce.call c ON c.task_id = t.id
+	  WHERE t.id = p_task AND t.status IN ('PENDING', 'RUNNING')
+	    AND t.submit_started_at IS NULL AND NOT c.is_detached
+	    FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RETURN false;
+	END IF;
+	PERFORM payonce.cancel_unsent_calls(p_host, ARRAY[p_task]);
+	RETURN true;
+END $$;
+
 -- Finds or creates the row for a lost order.  apply_receipts() then marks it.
 CREATE OR REPLACE FUNCTION payonce.restore_order(p_host text, p_id bigint,
     p_created_us bigint, o jsonb) RETURNS void
@@ -184,6 +203,7 @@ DECLARE
 	v_job		bigint := (o->>'job')::bigint;
 	v_holder	payonce.generation_task;
 	v_task		bigint;
+	v_retry		bigint;
 BEGIN
 	IF o ? 'job_key' THEN
 		v_job := payonce.restore_job(v_job, o->>'job_key');
@@ -199,7 +219,8 @@ BEGIN
 			UPDATE payonce.generation_task t SET dedupe_key = NULL
 			 WHERE t.id = v_holder.id;
 			-- So it had ended, and must not be bought beside the new one.
-			IF v_holder.submit_started_at IS NULL THEN
+			IF v_holder.submit_started_at IS NULL
+			    AND NOT payonce.supersede_call(p_host, v_holder.id) THEN
 				PERFORM payonce.cancel(v_holder.id);
 			END IF;
 		ELSIF payonce.adopt_order(v_holder, o) THEN
@@ -209,6 +230,20 @@ BEGIN
 			v_key := NULL;
 		END IF;
 		v_task := payonce.insert_order(p_id, v_created, o, v_key, v_job);
+	END LOOP;
+	-- After a lease the gateways admit calls again, and so a retry of this one.
+	FOR v_retry IN SELECT c.task_id FROM payonce.call c
+	    WHERE NOT o ? 'key' AND NOT c.is_answered AND c.task_id <> v_task
+	      AND (c.fingerprint = o #>> '{call,fingerprint}'
+		OR c.identity = o #>> '{call,identity}')
+	      AND payonce.is_same_call(c, o #>> '{call,fingerprint}',
+		o #>> '{call,identity}', o->>'kind')
+	      AND c.made_at > (SELECT max(i.noted_at) FROM payonce.incarnation i)
+	      AND EXISTS (SELECT FROM payonce.generation_task t
+		WHERE t.id = c.task_id AND t.dedupe_key IS NULL AND t.input <> '{}')
+	    ORDER BY c.id
+	LOOP
+		EXIT WHEN payonce.supersede_call(p_host, v_retry);
 	END LOOP;
 	INSERT INTO payonce.restored_task VALUES (p_id, p_created_us, v_task,
 	    v_task IS DISTINCT FROM v_holder.id, o->>'digest');

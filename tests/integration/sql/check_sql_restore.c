@@ -261,6 +261,43 @@ open_without_key(PGconn *db, int gateway, const char *token)
 	    "'{\"a\": 1}', NULL, 60, 0, '{}', '%s', 'W')", gateway, token);
 }
 
+/* The retry is pending in one round, and claimed in the other. */
+START_TEST(a_late_restore_replaces_one_unsent_retry)
+{
+	PGconn	*db = pgtest_new_db();
+
+	expect(open_without_key(db, 1, "first"), "1f");
+	lose(db);
+	pgtest_exec(db, FAILOVER "; UPDATE payonce.incarnation "
+	    "SET lifted_at = now()");
+	expect(open_without_key(db, 2, "retry"), "2f");
+	expect(open_without_key(db, 2, "sample"), "3f");
+	if (_i == 1)
+		pgtest_exec(db, "UPDATE payonce.generation_task SET status = "
+		    "'RUNNING', lease_owner = 'h', lease_token = 9, "
+		    "lease_expires_at = 'infinity' WHERE id = 2");
+	expect(replay(db, "sent"), "forgotten,0");
+	expect(rows(db), "1 RUNNING;2 CANCELED 1 caller_left;3 PENDING 1");
+	expect(open_without_key(db, 2, "again"), "1t");
+	PQfinish(db);
+}
+END_TEST
+
+/* With this reason the gateway tells a caller who has attached to retry. */
+START_TEST(a_call_that_passed_its_key_on_is_retried)
+{
+	PGconn	*db = pgtest_new_db();
+
+	expect(open_without_key(db, 1, "first"), "1f");
+	pgtest_exec(db, "UPDATE payonce.generation_task SET due = false; " FOX);
+	lose(db);
+	pgtest_exec(db, "UPDATE payonce.generation_task SET dedupe_key = 'k'");
+	expect(replay(db, "sent"), "forgotten,0");
+	expect(rows(db), "1 CANCELED 1 caller_left;2 RUNNING k");
+	PQfinish(db);
+}
+END_TEST
+
 START_TEST(a_retry_prefers_the_restored_call_to_an_unsent_one)
 {
 	PGconn	*db = pgtest_new_db();
@@ -315,6 +352,8 @@ main(int argc, char **argv)
 	tcase_add_test(tc, a_hold_cancels_no_call_behind_the_barrier);
 	tcase_add_test(tc, a_hold_cancels_no_call_that_a_host_is_claiming);
 	tcase_add_test(tc, a_retry_during_the_restore_attaches);
+	tcase_add_loop_test(tc, a_late_restore_replaces_one_unsent_retry, 0, 2);
+	tcase_add_test(tc, a_call_that_passed_its_key_on_is_retried);
 	tcase_add_test(tc, a_retry_prefers_the_restored_call_to_an_unsent_one);
 	tcase_add_test(tc,
 	    a_restart_does_not_revive_a_gateway_from_before_a_failover);
