@@ -249,7 +249,7 @@ ids_told_of_twins(void)
 	int64_t first = rig_sql_int(rig, "SELECT min(id) FROM "
 	    "payonce.generation_task WHERE remote_request_id = 'the-same'");
 	char *log = rig_printf("tasks %lld and %lld have one request id of "
-	    "raw, the-same: see there", (long long)first,
+	    "raw, the-same: check there", (long long)first,
 	    (long long)first + 1);
 
 	ck_assert_str_eq(told, rig_printf("id_same_1: task %lld of raw has "
