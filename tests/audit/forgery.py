@@ -34,6 +34,13 @@ def is_forbidden(books: verdict.Books, tag: str) -> bool:
         gone["began"] < charges[-1]["at"] for gone in books.of("gone", tag))
 
 
+def room(books: verdict.Books, tag: str, at: float) -> int:
+    """The samples that a caller has asked for and that were never billed."""
+    if books.orders[tag]["way"] != "samples" or not (charges := books.of("charge", tag)):
+        return 0
+    return max(0, books.samples_wanted(tag, at) - len(charges))
+
+
 def offenders(books: verdict.Books) -> collections.Counter[str]:
     return collections.Counter(
         tag for name in CHECKS for text in verdict.CHECKS[name](books)
@@ -46,7 +53,7 @@ def rates(events: list[Event]) -> dict[str, list[int]]:
     tags = [tag for tag in books.orders if is_forbidden(books, tag)]
     forged = [{"event": "charge", "at": end, "tag": tag, "task": -number, "content": "forged",
                "host": ([{"host": "north"}] + books.of("charge", tag))[-1]["host"]}
-              for number, tag in enumerate(tags, 1)]
+              for number, tag in enumerate(tags, 1) for _ in range(1 + room(books, tag, end))]
     caught = offenders(verdict.Books(events + forged)) - offenders(books)
     counts: dict[str, list[int]] = collections.defaultdict(lambda: [0, 0])
     for tag in tags:
