@@ -28,7 +28,7 @@ BEGIN
 		WHERE h.kind = p_kind)) THEN
 		RETURN;
 	END IF;
-	v_list := p_calls;
+	v_list := p_calls::jsonb;
 	-- The locks come first, so that the next snapshot has what they protect.
 	v_prints := ARRAY(SELECT CASE WHEN payonce.lock_call(f.print, f.identity)
 		THEN f.print END
