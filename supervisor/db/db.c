@@ -472,10 +472,11 @@ send_next(struct db_conn *c, struct mono now)
 	struct db *db = c->db;
 	struct db_call *call = TAILQ_FIRST(&db->calls);
 	enum db_lane lane = db_pick(&db->queues, now);
+	int64_t wait_ms = lane == LANE_WRITE ? marks_wait_ms(db, now) : 0;
 	bool is_held = false;
 
-	if (lane == LANE_WRITE && marks_wait_ms(db, now) > 0) {
-		wake_within(db->super, marks_wait_ms(db, now));
+	if (wait_ms > 0) {
+		wake_within(db->super, wait_ms);
 		lane = LANE_NONE;
 	}
 	/* Calls are few; only a mark goes before them. */
