@@ -301,7 +301,7 @@ put_if_windowed(const struct page *p, const char *provider, const char *suffix,
 	    NULL && forward_is_listed(c->provider, true) !=
 	    forward_is_listed(c->provider, false) && takes_ids(p, name) &&
 	    buf_printf(names, "%s ", name) != 0))
-		fatalx("no memory for the list of providers");
+		fatalx("out of memory for the list of providers");
 	mem_free(name);
 }
 

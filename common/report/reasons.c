@@ -56,7 +56,8 @@ static const struct reason reasons[] = {
 	{ NULL, "stream_canceled", "Its stream was closed on request; what had "
 	    "been generated may be billed." },
 	{ NULL, "caller_left", "Nothing was sent: the caller had no "
-	    "Idempotency-Key and was gone when its turn came." },
+	    "Idempotency-Key and was gone when its turn came, or the call "
+	    "repeated one that was restored after a failover." },
 	{ NULL, "order_lost", "The database lost the input of this task, so it "
 	    "cannot be sent again.  Repeat the order." },
 	{ NULL, "not_delivered", "The webhook's endpoint did not accept the "
