@@ -117,7 +117,8 @@ async function prepare(peer, once = '') {
 		const [port] = await freePorts(1);
 		more.TEMPORAL = `127.0.0.1:${port}`;
 		execFileSync('temporal', ['--version']);
-		servers.push(run('temporal', ['server', 'start-dev', '--headless', '--port', port]));
+		servers.push(run('temporal', ['server', 'start-dev', '--headless', '--port', port],
+			{ TEMPORAL_VERSION_CHECK_DISABLED: '1' }));
 		await until(() => spawnSync('temporal', ['operator', 'namespace', 'describe', 'default',
 			'--address', more.TEMPORAL]).status === 0, COMES_S);
 	}
