@@ -493,6 +493,12 @@ BEGIN
 			END IF;
 		ELSIF a.op = 'result' THEN
 			CONTINUE WHEN c.status <> 'SUBMITTED';
+			-- In lost commits a host that has not reported may have sent the
+			-- unrun rows again.  A later claim reads these results once more.
+			CONTINUE WHEN CASE WHEN NOT payonce.may_gather()
+			    THEN a.result::jsonb @@ 'exists($.rest)
+				|| $.lines[*].status == "PENDING"
+				|| $.lines[*].status == "CANCELED"' END;
 			is_busy := NOT payonce.apply_lines(v_host, b, a.result::jsonb,
 			    c.cancel_requested_at IS NOT NULL);
 			RETURN NEXT;

@@ -483,6 +483,33 @@ class Failovers(Case):
         self.finish()
         self.assertEqual([batch.size for batch in self.made()], [4, 2])
 
+    def test_host_of_the_second_batch_reports_late(self):
+        def count(text):
+            return len(site.db.try_rows(text) or ())
+
+        first, late = site.host, site.add_host("late")
+        self.addCleanup(late.payonce, "drain", "--retire")
+        late.wait_until_ready()
+        late.kill()
+        site.cluster.cut_replication()
+        vendor.plans.append("expire")
+        self.send()
+        carrier = self.carrier()["id"]
+        first.kill()
+        late.start()
+        self.finish()
+        late.kill()
+        site.cluster.primary.kill()
+        site.cluster.promote()
+        first.start()
+        # The first host has read the expiry once the carrier has ended, or is claimed again.
+        processes.wait(lambda: first.log.read_text().count(f"task={carrier}.1 recovered: poll") > 1
+                       or count(f"""SELECT FROM payonce.generation_task
+                           WHERE id = {carrier} AND finished_at IS NOT NULL"""), "the expiry")
+        late.start()
+        self.finish()
+        self.assertEqual([batch.size for batch in self.made()], [4, 2])
+
     def test_expiry_and_full_price_rest_are_lost(self):
         vendor.plans.append("expire")
         self.send()

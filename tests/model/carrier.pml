@@ -18,6 +18,7 @@ Database db, copy;
 mtype	vendor[N];
 bool	may_send[N], receipt[N];
 bool	has_copy, is_barred, failed_over;
+bool	lacks_input;		/* the row was restored from a receipt */
 byte	since;			/* bills since a person's decision */
 byte	decided;		/* the first attempt after that */
 
@@ -101,12 +102,18 @@ end:	do
 	:: d_step { FOLLOWS(n) && db.carrier[n] == SUBMITTED && vendor[n] == RAN ->
 		db.row = ENDED }
 	:: d_step {
+#ifndef EARLY_EXPIRY
+	    !is_barred &&
+#endif
 #ifdef STALE_LINE
 	    db.row == SUBMITTED && db.attempt < N &&
 #else
 	    FOLLOWS(n) &&
 #endif
-	    db.carrier[n] == SUBMITTED && vendor[n] == UNRUN -> requeue() }
+	    db.carrier[n] == SUBMITTED && vendor[n] == UNRUN ->
+		/* Such a row fails instead, and a repeat of its order is bought. */
+		assert(!lacks_input || n == N - 1 || vendor[n + 1] != RAN);
+		requeue() }
 	/* one resolve */
 	:: d_step { !is_barred && FOLLOWS(n) && db.carrier[n] == PARKED ->
 		db.carrier[n] = ENDED; requeue(); decided = n + 1; since = 0 }
@@ -117,7 +124,9 @@ active proctype Failover() {
 end:	do
 	:: d_step { !has_copy -> assign(copy, db); has_copy = true }
 	:: d_step { has_copy && !failed_over ->
-		assign(db, copy); failed_over = true; is_barred = true }
+		assign(db, copy); failed_over = true; is_barred = true;
+		lacks_input = copy.carrier[0] == NONE && receipt[0] }
+	:: d_step { is_barred -> replay(0) }	/* one host reports first */
 	:: d_step { is_barred -> replay(2); replay(0); replay(1); is_barred = false }
 	od
 }

@@ -16,6 +16,7 @@ command -v spin >/dev/null || { echo "SKIP: spin is not installed"; exit 77; }
 fail_text() {
 	case $1 in
 	money)	echo 'since<=1' ;;
+	resent)	echo 'lacks_input' ;;
 	lost)	echo 'held\[' ;;
 	ended)	echo 'row_st==' ;;
 	ready)	echo 'violated ready' ;;

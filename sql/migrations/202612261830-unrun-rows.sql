@@ -1,0 +1,1 @@
+-- Only functions change: unrun rows of a vendor batch wait for the barrier.
