@@ -107,6 +107,12 @@ def decided(kind="claude", is_dropped=True, is_recorded=True):
     return history.add(11, "dropped", tag="tag1") if is_dropped else history
 
 
+def given_up(kind="claude", key=None, reason="caller_left"):
+    history = Forged().order(way="stream", key=key, kind=kind).call(state="left").charge()
+    history.add(11, "dropped", tag="tag1").add(11.5, "decision", task=1)
+    return history.row(status="CANCELED", reason=reason, marked=None)
+
+
 def sampled(second="other", state="result"):
     history = Forged().order(way="samples", key=None).call(state=state).charge().row()
     if second != "good":
@@ -263,6 +269,12 @@ CASES = [
     ("paid-twice", decided().charge(40)),
     ("paid-twice", decided().drop(event="row", tag="tag1").row(status="OUTCOME_UNKNOWN", parked=20)),
     ("paid-twice", decided().call(12, 13, content="tag1 lost")),
+    ("", given_up()),
+    ("lost-order", given_up().drop(event="dropped")),
+    ("lost-order", given_up().drop(event="decision")),
+    ("lost-order", given_up("chat")),
+    ("lost-order", given_up(key="k")),
+    ("lost-order", given_up(reason="canceled")),
     ("", sampled()),
     ("paid-twice", sampled().charge(14.5, task=3)),
     ("paid-twice", sampled(state="error")),

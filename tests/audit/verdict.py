@@ -144,6 +144,15 @@ class Books:
             len(self.of("decision", first["tag"])) >= count
             or self.faults("failover", between=(second["at"] - GRACE, second["at"] + GRACE)))
 
+    def is_given_up(self, charge):
+        """Whether unknown { } requeued a lost call, whose caller then left before it was sent."""
+        order = self.orders[charge["tag"]]
+        return (order["kind"] in self.run.get("decided", []) and not order["key"]
+                and self.was_lost(charge, math.inf)
+                and any(e["task"] == charge["task"] for e in self.of("decision", order["tag"]))
+                and any(row["id"] == charge["task"] and row["reason"] == "caller_left"
+                        for row in self.rows[order["tag"]]))
+
     def samples_wanted(self, tag, at):
         """A call asks for another sample only after a result, and buys none if it gets a repeat."""
         results = [answer for answer in self.of("answer", tag) if answer["state"] == "result"]
@@ -298,7 +307,8 @@ def lost_order(books):
             row["content"] == charge["content"] or row["status"] == "OUTCOME_UNKNOWN"
             or row["is_open"] for row in books.rows[tag])
         if not is_kept and tag in books.orders and not (
-                books.may_be_purged(tag, math.inf) or books.is_expired(tag)):
+                books.may_be_purged(tag, math.inf) or books.is_expired(tag)
+                or books.is_given_up(charge)):
             yield f"{books.name(tag)} was billed at {charge['at']}, and no row has the result"
     for tag, order in books.orders.items():
         for answer in books.of("answer", tag):
