@@ -2,6 +2,7 @@
 upgrade_scripts = \
 	tests/upgrade/t_changes.sh \
 	tests/upgrade/t_from_05820be8.sh \
+	tests/upgrade/t_from_06fb4b54.sh \
 	tests/upgrade/t_from_6937d36.sh \
 	tests/upgrade/t_from_b7da2d4.sh \
 	tests/upgrade/t_from_ba82f125.sh \
