@@ -96,6 +96,13 @@ def bought_twice(task=2, **order):
     return Forged().order(**order).call(state="error").charge().call(30, 32).charge(31, task=task).row()
 
 
+def lost_retry(at=11, task=7):
+    """The standby has the order's task 1, which was canceled before anyone saw its number."""
+    history = Forged().order(5, way="plain", key=None).call(5, 32).charge(at, task=task)
+    history.row(status="CANCELED", reason="caller_left").failover("tag1")
+    return history.charge(31, task=9).row(9)
+
+
 def lost_call():
     return bought_twice(way="plain", key=None).failover()
 
@@ -300,6 +307,11 @@ CASES = [
     ("paid-twice-after-loss",
      bought_twice(way="plain", key=None).failover().fault(13, 25, "kill-host", "south")),
     ("", lost_call().fault(13, 30, "kill-host", "north")),
+    ("", lost_retry().fault(13, 30, "kill-host", "north")),
+    ("paid-twice-after-loss", lost_retry()),
+    ("paid-twice-after-loss", lost_retry().fault(13, 25, "kill-host", "north")),
+    ("paid-twice", lost_retry(task=1).fault(13, 30, "kill-host", "north")),
+    ("paid-twice", lost_retry(at=8).fault(13, 30, "kill-host", "north")),
     ("", lost_call().fault(13, 20, "kill-host", "north").fault(21, 30, "pause-supervisor", "north")),
     ("paid-twice-after-loss", lost_call().fault(13, 25, "kill-host", "north")),
     ("paid-twice-after-loss", lost_call().fault(17, 30, "kill-host", "north")),

@@ -77,8 +77,10 @@ class Books:
         return [f for f in self.faults("failover", between=between)
                 if placed and placed[0] < f["promoted"]
                 and (tag not in f["kept"] or self.is_ordered_anew(tag, f)
-                     or order["way"] == "samples" and any(
+                     # The standby may have the tag only in an earlier task.
+                     or not order["key"] and any(
                          charge["at"] < f["promoted"] and charge["task"] not in f["kept_tasks"]
+                         and (order["way"] == "samples" or f["began"] < charge["at"])
                          for charge in self.of("charge", tag)))]
 
     def is_forgotten(self, charge):
