@@ -484,9 +484,6 @@ class Failovers(Case):
         self.assertEqual([batch.size for batch in self.made()], [4, 2])
 
     def test_host_of_the_second_batch_reports_late(self):
-        def count(text):
-            return len(site.db.try_rows(text) or ())
-
         first, late = site.host, site.add_host("late")
         self.addCleanup(late.payonce, "drain", "--retire")
         late.wait_until_ready()
@@ -504,7 +501,7 @@ class Failovers(Case):
         first.start()
         # The first host has read the expiry once the carrier has ended, or is claimed again.
         processes.wait(lambda: first.log.read_text().count(f"task={carrier}.1 recovered: poll") > 1
-                       or count(f"""SELECT FROM payonce.generation_task
+                       or site.db.try_rows(f"""SELECT FROM payonce.generation_task
                            WHERE id = {carrier} AND finished_at IS NOT NULL"""), "the expiry")
         late.start()
         self.finish()
