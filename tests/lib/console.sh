@@ -34,6 +34,9 @@ begin_console()
 }
 start_console()
 {
+	# The redirection below takes effect in the child, possibly after the
+	# first grep, so an earlier console's output is removed here.
+	: >"$top/console"
 	"$bin" -c "$dir/payonce.conf" console --listen "127.0.0.1:$port" \
 		>"$top/console" 2>&1 &
 	console=$!

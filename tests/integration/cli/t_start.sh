@@ -36,6 +36,7 @@ started()
 {
 	called='payonced -f'
 	: >"$dir/out"
+	: >"$dir/err"		# grep may run before the child truncates it
 	"$top/payonced" -f -c "$conf" >/dev/null 2>"$dir/err" </dev/null &
 	pid=$!
 	n=0
