@@ -507,6 +507,28 @@ class Failovers(Case):
         self.finish()
         self.assertEqual([batch.size for batch in self.made()], [4, 2])
 
+    def test_saved_results_are_lost_before_the_carrier_ends(self):
+        self.send()
+        processes.wait(lambda: site.db.ask("""SELECT FROM payonce.vendor_batch
+            WHERE carrier = %s AND followed = 'SUBMITTED'""", self.carrier()["id"]), "a tick")
+        site.cluster.cut_replication()
+        self.arm("super.completing", "stop")
+        vendor.is_held = False
+        self.await_point("super.completing")
+        self.assertEqual(self.statuses(), ["SUCCEEDED"] * 4)
+        row = self.tasks()[0]["id"]
+        site.cluster.primary.kill()
+        site.cluster.promote()
+        self.resume()
+        # The rows park, unless the lease expired during the promotion and a new claim saved them.
+        processes.wait(lambda: site.db.try_rows("""SELECT FROM payonce.generation_task
+            WHERE id = %s AND status <> 'SUBMITTED'""", row), "the rows to end or park")
+        if "OUTCOME_UNKNOWN" in self.statuses():
+            self.assertIn("--retry-parked", self.batch(status=1))
+        self.batch("--retry-parked")
+        self.assert_bought_once()
+        self.assertEqual(len(self.made()), 1)
+
     def test_expiry_and_full_price_rest_are_lost(self):
         vendor.plans.append("expire")
         self.send()
