@@ -56,6 +56,10 @@ class Case(unittest.TestCase):
         self.batch("--no-wait")
         processes.wait(lambda: self.made() and self.carrier()["status"] == "SUBMITTED", "the create")
 
+    def await_rows_followed(self):
+        processes.wait(lambda: site.db.ask("""SELECT FROM payonce.vendor_batch
+            WHERE carrier = %s AND followed = 'SUBMITTED'""", self.carrier()["id"]), "a tick")
+
     def assert_bought_once(self, rows=None):
         answers = site.table(self.name, "answers.csv")
         for row in rows or self.rows:
@@ -109,8 +113,7 @@ class Plain(Case):
 
     def test_rows_whose_mark_was_lost_end_under_the_carriers(self):
         self.send()
-        processes.wait(lambda: site.db.ask("""SELECT FROM payonce.vendor_batch
-            WHERE carrier = %s AND followed = 'SUBMITTED'""", self.carrier()["id"]), "a tick")
+        self.await_rows_followed()
         site.db.execute("""SET LOCAL session_replication_role = replica;
             UPDATE payonce.generation_task SET status = 'RUNNING', submit_started_at = NULL,
                 submitted_at = NULL, remote_request_id = NULL
@@ -509,8 +512,7 @@ class Failovers(Case):
 
     def test_saved_results_are_lost_before_the_carrier_ends(self):
         self.send()
-        processes.wait(lambda: site.db.ask("""SELECT FROM payonce.vendor_batch
-            WHERE carrier = %s AND followed = 'SUBMITTED'""", self.carrier()["id"]), "a tick")
+        self.await_rows_followed()
         site.cluster.cut_replication()
         self.arm("super.completing", "stop")
         vendor.is_held = False
