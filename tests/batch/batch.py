@@ -19,27 +19,14 @@ def setUpModule():
     rig.write("ref.png", png(b"reference"))
 
 
-def psql(*args, **options):
-    return subprocess.Popen(["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-h", rig.dir / "state/run",
-                             "-p", "5432", "-U", "payonce", "payonce", *args],
-                            stdout=subprocess.PIPE, text=True, **options)
-
-
-def sql(query):
-    with psql("-c", query) as process:
-        text = process.stdout.read()
-    assert process.returncode == 0, query
-    return text.strip()
-
-
 def age(job):
-    sql(f"""SET session_replication_role = replica; UPDATE payonce.generation_task
+    rig.sql(f"""SET session_replication_role = replica; UPDATE payonce.generation_task
         SET created_at = created_at - interval '1 year',
         finished_at = finished_at - interval '1 year' WHERE job_id = {job}""")
 
 
 def count(job):
-    return int(sql(f"SELECT count(*) FROM payonce.generation_task WHERE job_id = {job}"))
+    return int(rig.sql(f"SELECT count(*) FROM payonce.generation_task WHERE job_id = {job}"))
 
 
 class Batch(TestCase):
@@ -181,20 +168,21 @@ class Batch(TestCase):
 
     def test_purge_of_a_large_job(self):
         job = 999000
-        sql(f"""SELECT count(payonce.enqueue('image', '{{}}', job_id => {job},
+        rig.sql(f"""SELECT count(payonce.enqueue('image', '{{}}', job_id => {job},
                 run_at => now() + '1 day')) FROM generate_series(1, 2100)""")
         rig.run("cancel", "--job", job)
         age(job)
-        with psql(stdin=subprocess.PIPE) as locker:
+        with subprocess.Popen(["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", rig.database], text=True,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as locker:
             print(f"""BEGIN; SELECT id FROM payonce.generation_task WHERE job_id = {job}
                 ORDER BY id DESC LIMIT 1 FOR SHARE;""", file=locker.stdin, flush=True)
             last = int(locker.stdout.readline())
             rig.run("purge", "--older-than", "90d")
         self.assertEqual(count(job), 2100)
-        processes.wait(lambda: sql(f"SELECT 1 FROM payonce.generation_task WHERE id = {last} FOR UPDATE"))
+        processes.wait(lambda: rig.sql(f"SELECT 1 FROM payonce.generation_task WHERE id = {last} FOR UPDATE"))
         self.assertIn("2100 tasks would be deleted", rig.run("purge", "--older-than", "90d", "--dry-run"))
         # A purge that is interrupted after its first transaction.
-        sql("SELECT FROM payonce.purge_old(now() - interval '90 days', false, 0, false)")
+        rig.sql("SELECT FROM payonce.purge_old(now() - interval '90 days', false, 0, false)")
         self.assertEqual(count(job), 0)
 
     def test_purge_during_the_confirmation(self):
@@ -228,7 +216,7 @@ class Batch(TestCase):
         self.assertEqual(self.prompts(), {"1": "a", "2": "c"})
 
     def test_row_lost_during_a_run(self):
-        self.change_during_a_run(lambda: sql("""DELETE FROM payonce.batch_task
+        self.change_during_a_run(lambda: rig.sql("""DELETE FROM payonce.batch_task
             WHERE task_id = (SELECT max(task_id) FROM payonce.batch_task)"""))
         self.batch("prompt\na\nb\n")
         self.assertEqual((self.prompts(), len(self.bought())), ({"1": "a", "2": "b"}, 2))

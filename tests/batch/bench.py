@@ -4,8 +4,6 @@ Usage, in a build directory: python3 ../tests/batch/bench.py [ROWS...]
 """
 import pathlib
 import re
-import shutil
-import subprocess
 import sys
 import time
 
@@ -41,10 +39,9 @@ def batch(rows):
 
 def plain_sql(rows):
     start = clocks()
-    subprocess.run(["psql", "-X", f"host={rig.dir}/state/run user=payonce port=5432", "-c", f"""
+    rig.sql(f"""
         SELECT count(payonce.enqueue('image', jsonb_build_object('prompt', '{PROMPT}' || n,
-            'seed', n), dedupe_key => md5('{rows}/' || n))) FROM generate_series(1, {rows}) n"""],
-        check=True, capture_output=True)
+            'seed', n), dedupe_key => md5('{rows}/' || n))) FROM generate_series(1, {rows}) n""")
     return since(start)
 
 
@@ -56,4 +53,3 @@ try:
         print(f"{rows} rows: batch {batch(rows)}; again {batch(rows)}; SQL {plain_sql(rows)}", flush=True)
 finally:
     rig.stop()
-    shutil.rmtree(rig.dir)

@@ -8,7 +8,6 @@ the command runs; the others are completed in SQL beforehand, so that the benchm
 import json
 import pathlib
 import re
-import shutil
 import sys
 import time
 
@@ -66,4 +65,3 @@ try:
     print(measure(total, min(real, total)), flush=True)
 finally:
     rig.stop()
-    shutil.rmtree(rig.dir)

@@ -8,4 +8,4 @@ srcdir=${srcdir:-.}
 . "$srcdir/tests/lib/sandbox.sh"
 { command -v soffice && /usr/bin/python3 -c 'import xlsxwriter'; } >/dev/null ||
 	{ echo 'SKIP: needs libreoffice-calc and python3-xlsxwriter'; exit 77; }
-TMPDIR=$top /usr/bin/python3 -B "$srcdir/tests/batch/calc.py" "$@"
+/usr/bin/python3 -B "$srcdir/tests/batch/calc.py" "$@"

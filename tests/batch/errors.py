@@ -15,7 +15,7 @@ import urllib.request
 from rig import Rig, Vendor, processes
 from harness.batches import Batches
 from talker import respond
-from harness.testcase import TestCase, discard
+from harness.testcase import TestCase
 
 CLIP = ["batch", "fal", "rows.jsonl", "--model", "a/b", "--out", "out", "--yes"]
 PAGE = "<!doctype html><title>Guest network</title>"
@@ -63,7 +63,6 @@ class Output:
 class Case(TestCase):
     def setUp(self):
         self.rig = rig = Rig()
-        self.addCleanup(discard, rig.dir)
         self.bills = collections.Counter()
         rig.vendor.RequestHandlerClass, rig.fault, rig.failures = Moody, None, 0
         rig.batches = Batches(self.answer)
@@ -107,12 +106,8 @@ class Service(Case):
         self.rig.serve("state")
         self.addCleanup(self.rig.stop)
 
-    def sql(self, query):
-        return subprocess.check_output(["psql", "-XqAt", "-h", self.rig.dir / "state/run", "-p", "5432", "-U",
-                                        "payonce", "payonce", "-c", query], text=True).strip()
-
     def column(self, name):
-        return self.sql(f"SELECT {name} FROM payonce.generation_task WHERE id = 1")
+        return self.rig.sql(f"SELECT {name} FROM payonce.generation_task WHERE id = 1")
 
     def await_failures(self, count):
         first = self.rig.failures
@@ -163,15 +158,15 @@ class Service(Case):
         self.assertIn("download: http 410: The fox has left", self.rig.run(*CLIP, status=1))
         self.assertIn("download: http 410: The fox has left", self.column("detail"))
         self.rig.run("resolve", "1", "failed", "--actor", "ann", "--note", "a test")
-        self.sql("UPDATE payonce.generation_task SET last_error = detail")
-        self.sql("SELECT payonce.purge_content(ARRAY[1::bigint])")
+        self.rig.sql("UPDATE payonce.generation_task SET last_error = detail")
+        self.rig.sql("SELECT payonce.purge_content(ARRAY[1::bigint])")
         self.assertNotIn("has left", self.column("generation_task"))
 
     def test_a_deadline_that_passed_unwatched(self):
         self.rig.fault = "/status$", 200, '{"status": "IN_PROGRESS"}'
         self.rig.run(*CLIP, "--no-wait")
         processes.wait(lambda: self.column("status") == "SUBMITTED", "the submit")
-        self.sql("""UPDATE payonce.generation_task SET poll_deadline_at = now() - interval '1 day',
+        self.rig.sql("""UPDATE payonce.generation_task SET poll_deadline_at = now() - interval '1 day',
             submitted_at = now() - interval '3 days'""")
         self.rig.stop()
         self.rig.fault = "/status$", 503, {"message": "Not yet"}

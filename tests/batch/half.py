@@ -10,12 +10,13 @@ import unittest
 import urllib.request
 
 from half_rig import KINDS, PNG, SOURCES, Site, processes
-from harness.testcase import TestCase
+from harness.testcase import TestCase, logs_on_failure
 
 site = Site("interval = 0.1 gather = 1 max_rows = 4 find_for = 2")
 vendor, numbers = site.batches, itertools.count()
 
 
+@logs_on_failure()
 def setUpModule():
     unittest.addModuleCleanup(lambda: site.close(keep=False))
     site.open()

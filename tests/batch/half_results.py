@@ -7,7 +7,8 @@ import unittest
 import urllib.parse
 
 from half import Case, setUpModule, site, vendor
-from half_rig import PNG, Handler, Server, processes
+from half_rig import PNG, processes
+from harness.server import Scripted
 
 __all__ = ["setUpModule"]
 DOWNLOAD = re.compile(r"/content$|:download|/results$")
@@ -136,14 +137,7 @@ class Files(Ended):
                 self.finish()
 
     def test_redirects(self):
-        seen = []
-
-        class Storage(Handler):
-            def do_GET(self):
-                seen.append(str(self.headers).lower())
-                self.send(200, {}, "\n".join(self.server.batch.output))
-
-        storage = Server(Storage).start()
+        storage = Scripted(lambda _: (200, {}, "\n".join(storage.batch.output)))
         host, text = urllib.parse.urlsplit(storage.url).netloc, site.host.conf.read_text()
         self.addCleanup(lambda: (site.host.conf.write_text(text), site.host.payonce("reload")))
         vendor.override = lambda _, url: (
@@ -167,8 +161,8 @@ class Files(Ended):
         self.batch("--no-wait")
         storage.batch = processes.wait(self.made, "the create")[0]
         self.finish()
-        self.assertGreaterEqual(len(seen), 4)
-        self.assertNotRegex("".join(seen), "authorization|api-key")
+        self.assertGreaterEqual(len(storage.seen), 4)
+        self.assertNotRegex("".join(str(request.headers).lower() for request in storage.seen), "authorization|api-key")
 
     def test_expired_results(self):
         vendor.override = lambda _, url: DOWNLOAD.search(url) and (404, {}, {"error": {"message": "it has expired"}})

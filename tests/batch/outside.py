@@ -12,7 +12,7 @@ import urllib.request
 
 from rig import Vendor, processes
 from talker import TextRig
-from harness.testcase import TestCase, discard
+from harness.testcase import TestCase
 
 LLAMA = sys.argv.pop(1)
 ROWS = int(os.environ.get("ROWS", "300"))
@@ -39,7 +39,6 @@ class Proxy(Vendor):
 class Llama(TestCase):
     def test_kill_and_server_errors(self):
         rig = TextRig()
-        self.addCleanup(discard, rig.dir)
         rig.vendor.RequestHandlerClass, rig.said = Proxy, {}
         rig.write("tickets.csv", "Id,Ticket Text\n" + "".join(f"{n},broken {n}\n" for n in range(ROWS)))
         command = ["batch", "openai_compatible", "tickets.csv", "--out", "triaged", "--real-money",

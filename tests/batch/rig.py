@@ -11,7 +11,6 @@ import pathlib
 import struct
 import subprocess
 import sys
-import tempfile
 import threading
 import zlib
 
@@ -87,8 +86,9 @@ class Rig:
         self.lock, self.bought, self.uploads, self.failed = threading.Lock(), [], {}, {}
         host, self.base = self.vendor.host, self.vendor.url
         os.umask(0)
-        self.dir = testcase.watch(pathlib.Path(tempfile.mkdtemp()))
+        self.dir = testcase.watch(testcase.scratch())
         self.dir.chmod(0o777)
+        self.database = f"host={self.dir}/state/run port=5432 user=payonce dbname=payonce"
         self.env = {"PATH": os.environ["PATH"], "HOME": str(self.dir), "LANG": "C.UTF-8",
                     "FAL_KEY": "not-a:key", "GROQ_API_KEY": "not-a:key"}
         local = f'base = "{self.base}" key_hosts = {{"{host}"}} hosts = {{"{host}"}}'
@@ -130,6 +130,13 @@ class Rig:
     def stop(self):
         self.service.terminate()
         self.service.communicate()
+
+    def sql(self, query, status=0):
+        """The output and the errors, while serve("state") runs."""
+        done = subprocess.run(["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", self.database], input=query,
+                              capture_output=True, text=True, check=False)
+        assert bool(done.returncode) == bool(status), done.stderr
+        return (done.stdout + done.stderr).strip()
 
     def results(self, out):
         with open(self.dir / out / "results.csv", encoding="utf-8-sig", newline="") as f:

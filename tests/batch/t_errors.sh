@@ -4,4 +4,4 @@ set -u
 srcdir=${srcdir:-.}
 # shellcheck source=tests/lib/sandbox.sh
 . "$srcdir/tests/lib/sandbox.sh"
-TMPDIR=$top python3 -B "$srcdir/tests/batch/errors.py" "$@"
+python3 -B "$srcdir/tests/batch/errors.py" "$@"

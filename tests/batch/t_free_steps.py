@@ -12,7 +12,7 @@ import urllib.parse
 
 from half_rig import PNG, Site, processes
 from harness.server import Handler, Server
-from harness.testcase import TestCase
+from harness.testcase import TestCase, logs_on_failure
 
 numbers = itertools.count()
 
@@ -81,6 +81,7 @@ clips.bills, clips.jobs, clips.gate = collections.Counter(), {}, threading.Event
 site = ClipSite("interval = 0.1 gather = 1 find_for = 2")
 
 
+@logs_on_failure()
 def setUpModule():
     unittest.addModuleCleanup(lambda: site.close(keep=False))
     site.open()

@@ -8,4 +8,4 @@ srcdir=${srcdir:-.}
 # shellcheck source=tests/lib/llama.sh
 . "$srcdir/tests/lib/llama.sh"
 llama_up
-TMPDIR=$top python3 -B "$srcdir/tests/batch/outside.py" "$llama" "$@"
+python3 -B "$srcdir/tests/batch/outside.py" "$llama" "$@"

@@ -6,4 +6,4 @@ srcdir=${srcdir:-.}
 . "$srcdir/tests/lib/sandbox.sh"
 [ -n "${PAYONCE_SDK_PYTHON-}" ] ||
 	{ echo 'SKIP: needs PAYONCE_SDK_PYTHON, see .ci/install'; exit 77; }
-TMPDIR=$top "$PAYONCE_SDK_PYTHON" -B "$srcdir/tests/batch/schemas.py" "$@"
+"$PAYONCE_SDK_PYTHON" -B "$srcdir/tests/batch/schemas.py" "$@"

@@ -3,4 +3,4 @@
 set -u
 srcdir=${srcdir:-.}
 . "$srcdir/tests/lib/sandbox.sh"
-TMPDIR=$top python3 -B "$srcdir/tests/batch/text.py" "$@"
+python3 -B "$srcdir/tests/batch/text.py" "$@"

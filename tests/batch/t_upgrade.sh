@@ -8,5 +8,5 @@ srcdir=${srcdir:-.}
 { command -v xlsx2csv && /usr/bin/python3 -c 'import xlsxwriter'; } >/dev/null ||
 	{ echo 'SKIP: needs xlsx2csv and python3-xlsxwriter'; exit 77; }
 old=$("$srcdir/tests/upgrade/build-release" ba82f125) || exit
-TMPDIR=$top PAYONCE_OLD=$old/payonce \
+PAYONCE_OLD=$old/payonce \
 	/usr/bin/python3 -B "$srcdir/tests/batch/upgrade.py" "$@"

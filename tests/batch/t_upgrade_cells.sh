@@ -9,5 +9,5 @@ srcdir=${srcdir:-.}
 	{ echo 'SKIP: needs xlsx2csv and python3-xlsxwriter'; exit 77; }
 older=$("$srcdir/tests/upgrade/build-release" ba82f125) || exit
 old=$("$srcdir/tests/upgrade/build-release" bb18dbcb) || exit
-TMPDIR=$top PAYONCE_0_4=$older/payonce PAYONCE_0_5=$old/payonce \
+PAYONCE_0_4=$older/payonce PAYONCE_0_5=$old/payonce \
 	/usr/bin/python3 -B "$srcdir/tests/batch/upgrade_cells.py" "$@"

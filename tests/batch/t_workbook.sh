@@ -6,4 +6,4 @@ srcdir=${srcdir:-.}
 . "$srcdir/tests/lib/sandbox.sh"
 /usr/bin/python3 -c 'import openpyxl, xlsxwriter' ||
 	{ echo 'SKIP: needs python3-openpyxl and python3-xlsxwriter'; exit 77; }
-TMPDIR=$top /usr/bin/python3 -B "$srcdir/tests/batch/workbook.py" "$@"
+/usr/bin/python3 -B "$srcdir/tests/batch/workbook.py" "$@"

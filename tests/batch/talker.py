@@ -6,7 +6,6 @@ import collections
 import csv
 import json
 import re
-import subprocess
 import time
 
 from rig import Rig, Vendor
@@ -90,13 +89,6 @@ class TextRig(Rig):
 
     def prompts(self):
         return sorted(request["messages"][-1]["content"] for request in self.bought)
-
-    def sql(self, query, status=0):
-        done = subprocess.run(["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-h", self.dir / "state/run",
-                               "-p", "5432", "-U", "payonce", "payonce"], input=query,
-                              capture_output=True, text=True, check=False)
-        assert bool(done.returncode) == bool(status), done.stderr
-        return (done.stdout + done.stderr).strip()
 
     def answers(self, out, delimiter=","):
         with open(self.dir / out / "answers.csv", encoding="utf-8-sig", newline="") as f:

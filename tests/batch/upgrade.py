@@ -8,7 +8,7 @@ import unittest
 import rig as rig_module
 from books import CELLS, saved, table
 from talker import Talker, TextRig
-from harness.testcase import TestCase
+from harness.testcase import TestCase, logs_on_failure
 
 NEW, OLD = rig_module.PAYONCE, os.environ["PAYONCE_OLD"]
 SCHEMA = json.dumps({"type": "object", "required": ["stars"], "properties": {
@@ -61,6 +61,7 @@ def ask(out, data, *more, kind="chat", status=0):
     return rig.batch(kind, data, out, *TEXT, *more, status=status)
 
 
+@logs_on_failure()
 def setUpModule():
     global rig
     rig = TextRig("kind held { provider = openai_chat model = 'gpt-4o' }")

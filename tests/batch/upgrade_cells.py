@@ -8,7 +8,7 @@ import rig as rig_module
 from books import CELLS, alternate, saved, strict, table
 from rig import png
 from talker import Talker, TextRig
-from harness.testcase import TestCase
+from harness.testcase import TestCase, logs_on_failure
 
 NEW, OLD_0_4, OLD_0_5 = rig_module.PAYONCE, os.environ["PAYONCE_0_4"], os.environ["PAYONCE_0_5"]
 TEXT = ("--prompt", "{{text}}")
@@ -60,6 +60,7 @@ def media(out, rows=MEDIA):
     return {path.name: path.read_bytes() for path in (rig.dir / out).glob("[!.]*") if path.suffix not in (".csv", ".jsonl")}
 
 
+@logs_on_failure()
 def setUpModule():
     global rig
     rig = TextRig()

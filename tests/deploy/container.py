@@ -20,9 +20,9 @@ from pathlib import Path
 SOURCE = Path(__file__).resolve().parents[2]
 sys.path.insert(1, str(SOURCE / "tests/lib"))
 
-from harness import processes  # noqa: E402
+from harness import processes, testcase  # noqa: E402
 from harness.processes import children, free_port, wait  # noqa: E402
-from harness.server import Handler, Server  # noqa: E402
+from harness.server import Scripted  # noqa: E402
 
 BUILD = Path.cwd()
 KEY = "sk-from-the-environment"
@@ -30,27 +30,22 @@ UNRELATED = "some-other-credential"
 CHAT = json.dumps({"model": "m", "messages": [{"role": "user", "content": "hi"}]})
 
 
-class Vendor(Handler):
-    """Holds each paid response until the test releases it."""
-
-    def do_POST(self):
-        self.body()
-        self.server.keys.append(self.headers["Authorization"].split()[1])
-        self.server.release.wait()
-        self.do_GET()
-
-    def do_GET(self):
-        self.reply(200, {"id": f"c{time.time_ns()}", "object": "chat.completion", "choices": [
-            {"finish_reason": "stop", "message": {"content": "paid"}}]})
-
-
 def start_vendor():
-    vendor = Server(Vendor)
+    """It holds each paid response until the test releases it."""
+    def respond(request):
+        if request.method == "POST":
+            vendor.keys.append(request.headers["Authorization"].split()[1])
+            vendor.release.wait()
+        return 200, {"Content-Type": "application/json"}, {
+            "id": f"c{time.time_ns()}", "object": "chat.completion",
+            "choices": [{"finish_reason": "stop", "message": {"content": "paid"}}]}
+
+    vendor = Scripted(respond)
     vendor.keys, vendor.release = [], threading.Event()
     vendor.release.set()
     vendor.conf = f"""provider openai_chat {{
         base = "http://127.0.0.1:{vendor.server_port}/v1"  find {{ url = {{}} }} }}\n"""
-    return vendor.start()
+    return vendor
 
 
 def status(port, path, body=None, key="client"):
@@ -80,22 +75,22 @@ def memory(pid):
 
 
 def sql(text, database="postgres"):
-    return subprocess.check_output(["psql", "-XqAt", database, "-c", text], text=True).strip()
+    return processes.sql(text, database)
 
 
 def pg_ctl(verb):
     subprocess.run([SOURCE / "tests/lib/pg-ctl", verb], check=True)
 
 
-class Container(unittest.TestCase):
+class Container(testcase.TestCase):
     @classmethod
     def setUpClass(cls):
         os.chmod(os.environ["PGHOST"], 0o755)
         sql("CREATE ROLE tenant LOGIN CREATEROLE")
 
     def setUp(self):
-        self.dir = Path(tempfile.mkdtemp())
-        self.addCleanup(shutil.rmtree, self.dir)
+        self.dir = testcase.watch(Path(tempfile.mkdtemp()))
+        self.addCleanup(testcase.discard, self.dir)
         self.vendor = start_vendor()
         self.db = self.id().split(".")[-1]
         sql(f"CREATE DATABASE {self.db} OWNER tenant")

@@ -16,8 +16,8 @@ import threading
 import time
 
 from harness import processes
-from harness.sandbox import SANDBOX, configure, free_port, run, sql, wait
-from harness.server import Handler, Server
+from harness.sandbox import JSON, SANDBOX, configure, free_port, run, sql, wait
+from harness.server import Scripted
 
 REQUESTS = int(sys.argv[1]) if sys.argv[1:] else 300
 SILENCE = int(sys.argv[2]) if sys.argv[2:] else 10
@@ -25,23 +25,15 @@ LOCK_STEP = range(1800, 2100, 50)
 TOP = SANDBOX / "front"
 NGINX, HAPROXY, STRICT, PROXY = (free_port() for _ in range(4))
 REPLY = json.dumps({"choices": [{"finish_reason": "stop", "message": {"content": "a"}}]}).encode()
-bill, opened_at, strays = [], {}, []
+opened_at = {}
 
 
-class Vendor(Handler):
-    protocol_version = "HTTP/1.0"
-
-    def do_POST(self):
-        body = json.loads(self.body())
-        bill.append(self.headers["X-Task"])
-        if "X-Age" in self.headers:
-            now, age = map(float, self.headers["X-Age"].split())
-            opened_at[self.headers["X-Task"]] = now - age
-        time.sleep(body["max_tokens"] / 1000)
-        self.reply(200, REPLY)
-
-    def do_GET(self):
-        strays.append(self.path)
+def respond(request):
+    if "X-Age" in request.headers:
+        now, age = map(float, request.headers["X-Age"].split())
+        opened_at[request.headers["X-Task"]] = now - age
+    time.sleep(json.loads(request.body)["max_tokens"] / 1000)
+    return 200, JSON, REPLY
 
 
 class Link:
@@ -85,7 +77,8 @@ class Link:
 
 loop = asyncio.new_event_loop()
 threading.Thread(target=loop.run_forever, daemon=True).start()
-back = Server(Vendor).start()
+back = Scripted(respond)
+back.RequestHandlerClass.protocol_version = "HTTP/1.0"
 
 TOP.mkdir()
 run(
@@ -224,5 +217,6 @@ for name, server, number in (("nginx", nginx, signal.SIGHUP), ("haproxy", haprox
     assert done == REQUESTS
     assert links[name].opened <= REQUESTS * 1.25 + 24 * 3
 
+bill = [request.headers["X-Task"] for request in back.seen if request.method == "POST"]
 assert len(bill) == len(set(bill)), "a task was sent twice"
-assert not strays, "opening a spare sent a request"
+assert len(bill) == len(back.seen), "opening a spare sent a request"

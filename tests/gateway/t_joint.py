@@ -9,7 +9,7 @@ import unittest
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
 from harness import postgres  # noqa: E402
-from harness.installation import Installation  # noqa: E402
+from harness.installation import temporary  # noqa: E402
 from harness.testcase import TestCase  # noqa: E402
 
 OURS, OTHER = -1, -2
@@ -116,14 +116,7 @@ class Joint(TestCase):
         self.assertEqual(db.rows("SELECT FROM payonce.generation_task WHERE kind = %s", self.kind), [])
 
 
-if not postgres.find_programs():
-    print("SKIP: no PostgreSQL server is installed")
-    sys.exit(77)
-site = Installation(".")
-db = site.db
-try:
+with temporary() as site:
+    db = site.db
     site.create()
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close(keep=False)
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

@@ -7,9 +7,9 @@ import sys
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
-from harness import postgres, processes  # noqa: E402
+from harness import processes  # noqa: E402
 from harness.clients import Client, Order  # noqa: E402
-from harness.installation import Installation  # noqa: E402
+from harness.installation import temporary  # noqa: E402
 from harness.web import Balancer  # noqa: E402
 
 
@@ -29,11 +29,7 @@ def launcher_of(host):
     return pids and processes.look_up(pids[0])
 
 
-if not postgres.find_programs():
-    print("SKIP: no PostgreSQL server is installed")
-    sys.exit(77)
-site = Installation(".")
-try:
+with temporary() as site:
     site.create()
     order = Order("api", "image", ["tag1"], key="a")
     north = site.add_host("north")
@@ -45,5 +41,3 @@ try:
     download(site, south, order)
     assert "the fetch launcher has died" in south.log.read_text()
     assert len(site.history.of("charge")) == 1
-finally:
-    site.close(keep=False)

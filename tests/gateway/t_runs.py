@@ -17,8 +17,8 @@ import unittest
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
-from harness import postgres, processes  # noqa: E402
-from harness.installation import CONCURRENCY, Installation  # noqa: E402
+from harness import processes  # noqa: E402
+from harness.installation import CONCURRENCY, temporary  # noqa: E402
 from harness.till import Till  # noqa: E402
 from harness.web import Response  # noqa: E402
 from harness.testcase import TestCase  # noqa: E402
@@ -475,19 +475,11 @@ class Runs(TestCase):
         self.assertEqual(self.ask("a", name="%C3%A4%20b%2F1"), self.ask("b", name="%c3%a4%20b%2f1"))
 
 
-if not postgres.find_programs():
-    print("SKIP: no PostgreSQL server is installed")
-    sys.exit(77)
-site, till = Installation("."), Till()
-try:
+till = Till()
+with temporary() as site:
     site.settings = site.settings.replace(site.vendor.url, till.url)
     site.create()
     north, south = site.add_host("north"), site.add_host("south")
     north.wait_until_ready()
     south.wait_until_ready()
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-    if not passed:
-        print(north.log.read_text()[-3000:])
-finally:
-    site.close(keep=False)
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

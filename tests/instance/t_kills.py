@@ -83,7 +83,7 @@ roles = [*ROLES, "command", "all", "all", "keeper"]
 parked = 0
 # The mock has no list of stored responses, and a batch would search it for minutes.
 h.write("settings.conf", "provider openai_chat { find { url = {} } }")
-try:
+with h:
     for number in itertools.count():
         if done.total() == KILLS:
             break
@@ -100,10 +100,3 @@ try:
     h.await_stop()
     assert not h.files_with(home.KEY), h.files_with(home.KEY)
     print(f"{dict(done)}: {len(h.till.charges)} calls paid once, {parked} parked")
-except BaseException:
-    for state in h.states():
-        for log in state.glob("log/*"):
-            print(f"== {log}", *log.read_text().splitlines()[-25:], sep="\n")
-    raise
-finally:
-    h.close()

@@ -8,6 +8,7 @@ import sys
 
 import scripted as h
 from harness import processes
+from harness.sandbox import SANDBOX
 
 # For recordings that name no provider file: the first match of host and path.
 APIS = [
@@ -99,7 +100,7 @@ def tried(case):
     """The class by `payonce try`, for those that look alike from outside."""
     status, headers, body = case["reply"]
     head = "".join(f"{k}: {v}\n" for k, v in headers.items())
-    path = h.SANDBOX / "response.http"
+    path = SANDBOX / "response.http"
     path.write_bytes(f"HTTP/1.1 {status} X\n{head}\n".encode() + h.encode(body))
     words = ["try", "replay_" + case["provider"], "--to", case["step"], "--json"]
     words += ["--model", case["model"], "--answer", path]
@@ -132,7 +133,7 @@ def fault(case, row):
 
 
 def main():
-    cases, others = load(pathlib.Path(sys.argv[3]))
+    cases, others = load(pathlib.Path(sys.argv[1]))
     assert cases, "the folder has no recordings"
     h.configure({c["kind"]: c["provider"] for c in cases})
     tasks = []

@@ -5,17 +5,12 @@ import collections
 import json
 import pathlib
 import subprocess
-import sys
 import threading
 from urllib.parse import unquote_to_bytes
 
-sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+from harness.sandbox import CONF, DATABASE, PAYONCE, run, wait
+from harness.server import Handler, Server, encode
 
-from harness.processes import wait  # noqa: E402
-from harness.server import Handler, Server, encode  # noqa: E402
-
-PAYONCE, SANDBOX = sys.argv[1], pathlib.Path(sys.argv[2])
-CONF = SANDBOX / "payonce.conf"
 PNG = b"\x89PNG\r\n\x1a\n"
 ENDED = ("SUCCEEDED", "FAILED", "CANCELED", "OUTCOME_UNKNOWN")
 Request = collections.namedtuple("Request", "step path type body")
@@ -58,13 +53,8 @@ HOST = server.host
 FILES = f"http://{HOST}/file/"
 
 
-def run(*words):
-    return subprocess.check_output(words, text=True)
-
-
-DATABASE = f"host={SANDBOX}/run port=5432 user=payonce dbname=payonce client_encoding=UTF8"
 psql = subprocess.Popen(
-    ["psql", "-XqAt", "-vON_ERROR_STOP=1", DATABASE],
+    ["psql", "-XqAt", "-vON_ERROR_STOP=1", f"{DATABASE} client_encoding=UTF8"],
     stdin=subprocess.PIPE,
     stdout=subprocess.PIPE,
     encoding="utf-8",

@@ -4,14 +4,16 @@ import base64
 import json
 import os
 import pathlib
-import sys
+import re
 import time
 import unittest
 import urllib.request
 
 import scripted as h
+from harness.sandbox import SANDBOX
 from harness.testcase import TestCase
 
+GATEWAY = re.search(r"OPENAI_BASE_URL=(\S*)/openai", (SANDBOX.parent / "out").read_text())[1]
 IMAGE = base64.b64encode(h.PNG + b"pixels" * 40).decode()
 DATA = "data:image/png;base64," + IMAGE
 A, B = h.FILES + "a.png", h.FILES + "b"
@@ -115,7 +117,7 @@ def next_task():
 
 def own_files(task):
     """Texts that name the files which that task is going to have."""
-    folder = f"{h.SANDBOX}/state/artifacts/{task}.1"
+    folder = f"{SANDBOX}/state/artifacts/{task}.1"
     return [f"payonce-file:{folder}/{name}" for name in ("0.png", "answer.json")]
 
 
@@ -305,7 +307,7 @@ class Gateway(TestCase):
         task = next_task()
         h.scripts[task] = {"submit": (200, {}, body)}
         request = urllib.request.Request(
-            sys.argv[3] + "/openrouter_chat/chat/completions",
+            GATEWAY + "/openrouter_chat/chat/completions",
             h.encode({"model": "m", "seed": task}),
             {"Authorization": "Bearer a", "Content-Type": "application/json"},
         )
@@ -398,5 +400,5 @@ kind limited { provider = strict  model = m }
 kind locked { provider = strict  model = m }
 """
 h.configure({name: name for name in NAMES | {"mistral", "azure_openai_chat"}}, MORE)
-assert h.wait(lambda: "openrouter_chat" in h.run("sh", "-c", 'curl -s "$0" || :', sys.argv[3]))
-unittest.main(argv=sys.argv[:1])
+assert h.wait(lambda: "openrouter_chat" in h.run("sh", "-c", 'curl -s "$0" || :', GATEWAY))
+unittest.main()

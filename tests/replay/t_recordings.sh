@@ -6,11 +6,6 @@ srcdir=${srcdir:-.}
 	{ echo 'PAYONCE_RECORDINGS names no folder; skipped'; exit 77; }
 command -v python3 >/dev/null ||
 	{ echo 'python3 is not installed; skipped'; exit 77; }
-# shellcheck source=tests/lib/sandbox.sh
-. "$srcdir/tests/lib/sandbox.sh"
-up
-python3 -B "$srcdir/tests/replay/recordings.py" "$bin" "$dir" \
-	"$PAYONCE_RECORDINGS"
-is 'the status of recordings.py' $? 0
-down
-[ "$failures" = 0 ]
+# shellcheck source=tests/gateway/python.sh
+. "$srcdir/tests/gateway/python.sh"
+in_sandbox python3 ../replay/recordings.py "$PAYONCE_RECORDINGS"

@@ -76,8 +76,7 @@ def start_time():
     return time.perf_counter() - began
 
 
-site = rig.Rig()
-try:
+with rig.Rig() as site:
     print(f"--real-money starts in {start_time():.1f} s the first time, and then in "
           f"{statistics.median(start_time() for _ in range(3)):.1f} s")
     processes.wait(lambda: not (site.state / "secrets/openai").exists(), "the instance to stop")
@@ -90,5 +89,3 @@ try:
     assert len(site.till.charges["tag1"]) == bought
     calls("/run/limited/first?limit=1000", 1, "PUT")
     measure("bought under --limit", "limited/first")
-finally:
-    site.close()

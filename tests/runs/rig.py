@@ -8,13 +8,12 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "lib"))
 
-from harness import installation, postgres, processes, testcase  # noqa: E402
-from harness.till import Till  # noqa: E402
+from harness import installation, processes, testcase  # noqa: E402
+from harness.account import Account, copy_programs  # noqa: E402
 
 KEYS = {"OPENAI_API_KEY": "made-up-openai", "ANTHROPIC_API_KEY": "made-up-anthropic",
         "GEMINI_API_KEY": "made-up-gemini", "REPLICATE_API_TOKEN": "made-up-replicate",
@@ -29,24 +28,14 @@ done"""
 SUMMARY = r"payonce: run .*: (\d+) replayed, \$[\d.]+ saved; (\d+) bought, \$[\d.]+ spent"
 
 
-def need(is_there, what):
-    if not is_there:
-        print(f"SKIP: {what}")
-        sys.exit(77)
+class Rig(Account):
+    stderr = subprocess.PIPE
 
-
-class Rig:
     def __init__(self, till=None):
-        need(postgres.find_programs(), "no PostgreSQL server is installed")
         os.umask(0o022)
-        self.top = pathlib.Path(tempfile.mkdtemp(prefix="payonce-run.", dir=installation.scratch()))
-        processes.give(testcase.watch(self.top)).chmod(0o755)
-        self.till, self.started = till or Till(), []
-        self.state, self.settings = self.top / "payonce/runs", self.top / "settings.conf"
-        (self.top / "bin").mkdir()
-        for name in (*installation.PROGRAMS, "payonce-console", "payonce-mock"):
-            shutil.copy(name, self.top / "bin")
-        shutil.copytree(installation.SOURCES / "etc/providers.d", self.top / "bin/providers.d")
+        super().__init__(testcase.scratch(installation.scratch()), "payonce/runs", till)
+        self.top, self.settings = self.dir, self.dir / "settings.conf"
+        copy_programs(self.top / "bin")
         shutil.copy(installation.SOURCES / "etc/prices.txt", self.top / "bin")
         url, host = self.till.url, self.till.url[7:]
         # fal's SDK reads no base URL, and its files name several hosts.
@@ -55,20 +44,15 @@ class Rig:
             find {{ url = {{}} }}  cost {{ url = {{}} }}  {more} }}\n""" for name, more in [
                 ("fal_direct", ""),
                 ("fal", f"gateway {{ free = {{'POST {url}/storage/upload/initiate'}} }}")]))
-        self.environment = {
-            "XDG_STATE_HOME": self.top, "HOME": self.top, "PATH": os.environ["PATH"],
-            "OPENAI_BASE_URL": f"{url}/v1", "ANTHROPIC_BASE_URL": url, "REPLICATE_BASE_URL": url,
+        self.environment |= {
+            "XDG_STATE_HOME": self.top, "PATH": os.environ["PATH"],
+            "ANTHROPIC_BASE_URL": url, "REPLICATE_BASE_URL": url,
             "GOOGLE_GEMINI_BASE_URL": url, "AWS_ENDPOINT_URL_BEDROCK_RUNTIME": url, "VENDOR": url,
             "AWS_EC2_METADATA_DISABLED": "true", "OPENAI_AGENTS_DISABLE_TRACING": "1",
             "LANGSMITH_TRACING": "false", "PYTHONDONTWRITEBYTECODE": "1"}
 
     def start(self, *words, keys=KEYS, **variables):
-        pairs = self.environment | {name: KEYS[name] for name in keys} | variables
-        process = processes.start(
-            "env", "-C", self.top, *(f"{k}={v}" for k, v in pairs.items()), *words,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        self.started.append(process)
-        return process
+        return super().start(*words, **{name: KEYS[name] for name in keys} | variables)
 
     def payonce(self, *words, **options):
         return self.start(self.top / "bin/payonce", *words, **options)
@@ -98,16 +82,6 @@ class Rig:
             pid = int((self.state / "pg/postmaster.pid").read_text().split()[0])
             return processes.look_up(int(processes.read_proc(pid, "stat").split(") ")[1].split()[1]))
         return None
-
-    def close(self):
-        sessions = {process.pid for process in self.started if process.poll() is None}
-        if instance := self.instance():
-            # PostgreSQL removes its shared memory only when it is asked to stop.
-            self.till.gate.set()
-            processes.send(instance, signal.SIGTERM)
-            processes.poll(lambda: not processes.is_alive(instance), 30)
-        processes.kill_family(sessions)
-        testcase.discard(self.top)
 
 
 def kill(process):

@@ -6,7 +6,6 @@ import json
 import re
 import shutil
 import signal
-import sys
 import unittest
 
 import rig
@@ -190,12 +189,8 @@ class Decisions(Base):
             "model": "text-embedding-3-small", "input": self.tag}})[1])
 
 
-site = rig.Rig(Workshop())
-try:
+with rig.Rig(Workshop()) as site:
     till = site.till
     shutil.copy(rig.HERE / "caller.py", site.top)
     site.gateway()
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

@@ -5,12 +5,11 @@ import json
 import os
 import shutil
 import signal
-import sys
 import unittest
 
 import rig
 from harness import processes
-from harness.testcase import TestCase
+from harness.testcase import TestCase, need
 
 # Each prints the text of the deltas, and fails unless the final response has the same.
 PYTHON = """
@@ -123,12 +122,8 @@ class Background(TestCase):
 
 
 python, modules = os.environ.get("PAYONCE_SDK_PYTHON"), os.environ.get("NODE_PATH")
-rig.need(python and modules and shutil.which("node"), "the SDKs of .ci/install are not installed")
-site = rig.Rig()
-try:
+need(python and modules and shutil.which("node"), "the SDKs of .ci/install are not installed")
+with rig.Rig() as site:
     (site.top / "node_modules").symlink_to(modules)
     site.gateway()
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

@@ -9,7 +9,6 @@ import shlex
 import shutil
 import signal
 import socket
-import sys
 import unittest
 import urllib.parse
 import urllib.request
@@ -382,12 +381,8 @@ class AtAService(Base):
             "-c", site.state / "payonce.conf"])[1]), (0, 1))
 
 
-site = rig.Rig()
-try:
+with rig.Rig() as site:
     till = site.till
     shutil.copy(rig.HERE / "caller.py", site.top)
     console = site.gateway()
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

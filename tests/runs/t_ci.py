@@ -7,12 +7,11 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import unittest
 
 import rig
 from harness import processes
-from harness.testcase import TestCase
+from harness.testcase import TestCase, need
 from workshop import Workshop
 
 KEYS = ["OPENAI_API_KEY", "ANTHROPIC_API_KEY", "GEMINI_API_KEY", "REPLICATE_API_TOKEN"]
@@ -161,12 +160,8 @@ class Stop(Base):
         self.assertEqual(rig.finish(self.start(*command))[0].splitlines()[1:], self.charges)
 
 
-rig.need(os.environ.get("PAYONCE_SDK_PYTHON"), "PAYONCE_SDK_PYTHON is not set")
-site = rig.Rig(Workshop())
-try:
+need(os.environ.get("PAYONCE_SDK_PYTHON"), "PAYONCE_SDK_PYTHON is not set")
+with rig.Rig(Workshop()) as site:
     till = site.till
     shutil.copy(rig.HERE / "caller.py", site.top)
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

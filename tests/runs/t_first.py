@@ -159,9 +159,5 @@ class EnvFile(Case):
             self.assertIn(process.returncode, (0, 1))
 
 
-site = rig.Rig()
-try:
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+with rig.Rig() as site:
+    unittest.main(warnings="ignore")

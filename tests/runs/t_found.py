@@ -96,15 +96,11 @@ class Found(TestCase):
         subprocess.run(["node", rig.HERE / "found.mjs", site.top / "profile", console], check=True, timeout=300)
 
 
-site = rig.Rig()
-try:
+with rig.Rig() as site:
     console = site.gateway()
     run("<night>", CALLS + MANY)
     (site.top / "fruit.csv").write_text("text\ntag200 an apple\ntag201 a pear\n")
     rig.finish(site.payonce("-c", site.state / "payonce.conf", "batch", "openai_chat", "fruit.csv", "--out", "sorted",
                             "--prompt", "{{text}}", "--yes"))
     run("<night>", [*CALLS[:2], chat("tag7 a new one")])
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

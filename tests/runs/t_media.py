@@ -276,11 +276,8 @@ class Prices(Case):
 
 charges, unready = collections.Counter(), collections.Counter()
 links, polls, replies, deleted = {}, {}, {}, set()
-site, vendor = rig.Rig(), Server(Vendor).start()
-site.environment |= {"GOOGLE_GEMINI_BASE_URL": vendor.url, "OPENAI_BASE_URL": f"{vendor.url}/v1",
-                     "ANTHROPIC_BASE_URL": vendor.url}
-try:
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+vendor = Server(Vendor).start()
+with rig.Rig() as site:
+    site.environment |= {"GOOGLE_GEMINI_BASE_URL": vendor.url, "OPENAI_BASE_URL": f"{vendor.url}/v1",
+                         "ANTHROPIC_BASE_URL": vendor.url}
+    unittest.main(warnings="ignore")

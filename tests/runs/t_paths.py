@@ -6,13 +6,12 @@ import json
 import os
 import shutil
 import signal
-import sys
 import unittest
 
 import rig
 from harness import processes
 from workshop import Workshop
-from harness.testcase import TestCase
+from harness.testcase import TestCase, need
 
 KEYS = ["OPENAI_API_KEY", "ANTHROPIC_API_KEY", "GEMINI_API_KEY"]
 KILLED = 128 + signal.SIGKILL
@@ -215,13 +214,9 @@ class Objects(Base):
         self.assert_redo(self.script(text, 3)[1], 3)
 
 
-rig.need(os.environ.get("PAYONCE_SDK_PYTHON"), "PAYONCE_SDK_PYTHON is not set")
-site = rig.Rig(Workshop())
-try:
+need(os.environ.get("PAYONCE_SDK_PYTHON"), "PAYONCE_SDK_PYTHON is not set")
+with rig.Rig(Workshop()) as site:
     shop = site.till
     shutil.copy(rig.HERE / "own_jobs.py", site.top)
     site.gateway()
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

@@ -19,7 +19,7 @@ import rig
 from harness import processes
 from harness.server import Handler, Server
 from harness.till import CHAT_USAGE
-from harness.testcase import TestCase
+from harness.testcase import TestCase, need
 
 TOOLS = pathlib.Path(os.environ.get("PAYONCE_PUBLISHED", "/nonexistent"))
 FAULTS = "500", "429", "closed", "stream error"
@@ -108,8 +108,7 @@ class Published(TestCase):
         through = () if is_direct else (site.top / "bin/payonce", "run", f"{program} {case}",
                                         "--real-money", "--rebuy-below", "0.10", "--")
         return site.start(*through, "sh", "-c", PROGRAMS[program], keys=["OPENAI_API_KEY"],
-                          HOME=processes.give(home), OPENAI_API_BASE=f"{vendor.url}/v1",
-                          OPENAI_BASE_URL=f"{vendor.url}/v1", **variables)
+                          HOME=processes.give(home), OPENAI_API_BASE=f"{vendor.url}/v1", **variables)
 
     def outcome(self, program, case, is_direct, half):
         vendor.begin(case if case in FAULTS else None, half if case == "killed" else 10**6)
@@ -156,22 +155,18 @@ class Published(TestCase):
         self.compare("llm", 4)
 
 
-rig.need((TOOLS / "ragas").exists(), "PAYONCE_PUBLISHED does not name what .ci/install installs")
+need((TOOLS / "ragas").exists(), "PAYONCE_PUBLISHED does not name what .ci/install installs")
 if "PAYONCE_IS_ISOLATED" not in os.environ:
-    rig.need(subprocess.run(["unshare", "-n", "true"], check=False).returncode == 0,
-             "a network namespace cannot be made")
+    need(subprocess.run(["unshare", "-n", "true"], check=False).returncode == 0,
+         "a network namespace cannot be made")
     os.execvp("unshare", ["unshare", "-n", "env", "PAYONCE_IS_ISOLATED=1", "sh", "-c",
                           'ip link set lo up && exec "$@"', "sh", sys.executable, "-B", *sys.argv])
-site, vendor = rig.Rig(), Script()
-try:
+vendor = Script()
+with rig.Rig(vendor) as site:
     shutil.copytree(rig.HERE / "published", site.top, dirs_exist_ok=True)
     # LlamaIndex ships the tokenizer's files, which tiktoken would otherwise download.
     shutil.copytree(next(TOOLS.glob("indexing/lib/*/site-packages/llama_index/core/_static/"
                                     "tiktoken_cache")), site.top / "tiktoken")
     variables = QUIET | {"TIKTOKEN_CACHE_DIR": processes.give(site.top / "tiktoken")}
     processes.give(site.top).chmod(0o755)
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    vendor.gate.set()
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

@@ -2,11 +2,10 @@
 """The README's picture shows what its commands print.  With --draw, writes doc/run.svg anew."""
 
 import html
-import signal
 import sys
 import textwrap
 
-from rig import Rig, finish, installation, processes
+from rig import Rig, finish, installation, processes, testcase
 
 PICTURE = installation.SOURCES / "doc/run.svg"
 RUN = "payonce run nightly --real-money -- python3 evaluate.py"
@@ -59,14 +58,10 @@ def draw(lines):
             f'<rect width="{width}" height="{height}" rx="8" fill="#161b22"/>\n{texts}</svg>\n')
 
 
-signal.signal(signal.SIGALRM, lambda *_: sys.exit("a line of the picture never came"))
-signal.alarm(120)
-rig = Rig()
-try:
+testcase.fail_after(120, "a line of the picture never came")
+with Rig() as rig:
     picture = draw(record(rig))
     assert [len(rig.till.charges[f"tag{n}"]) for n in range(1, 7)] == [1] * 6, rig.till.charges
-finally:
-    rig.close()
 if sys.argv[1:] == ["--draw"]:
     PICTURE.write_text(picture)
 assert PICTURE.read_text() == picture, f"doc/run.svg is outdated; run this test with --draw:\n{picture}"

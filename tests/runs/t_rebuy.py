@@ -5,7 +5,6 @@ import itertools
 import json
 import shlex
 import shutil
-import sys
 import unittest
 
 import rig
@@ -88,12 +87,8 @@ class Decision(TestCase):
             self.assertIn("Nothing is decided", rebuy())
 
 
-site = rig.Rig()
-try:
+with rig.Rig() as site:
     shutil.copy(rig.HERE / "caller.py", site.top)
     quick = site.top / "quick.conf"
     quick.write_text("provider openai_chat { find { url = {} } }\n")
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

@@ -20,7 +20,7 @@ import urllib.request
 import rig
 from harness import processes
 from harness.till import TillHandler
-from harness.testcase import TestCase
+from harness.testcase import TestCase, need
 
 # The charges for each program over both attempts: what one undisturbed attempt costs.
 QUEUED = {"call": 1, "poll_replicate": 1, "steps": 3}
@@ -193,14 +193,13 @@ class Reruns(TestCase):
         print("llama    12 turns, 10 kills  12 charges")
 
 
-rig.need(os.access(python := os.environ.get("PAYONCE_SDK_PYTHON", ""), os.X_OK),
-         "PAYONCE_SDK_PYTHON names no Python")
+need(os.access(python := os.environ.get("PAYONCE_SDK_PYTHON", ""), os.X_OK),
+     "PAYONCE_SDK_PYTHON names no Python")
 modules = pathlib.Path(os.environ.get("NODE_PATH", ""))
-rig.need((modules / "bullmq").is_dir(), "NODE_PATH has no BullMQ; see .ci/install")
+need((modules / "bullmq").is_dir(), "NODE_PATH has no BullMQ; see .ci/install")
 for program in "redis-server", "llama-server":
-    rig.need(shutil.which(program), f"{program} is not installed")
-site = rig.Rig()
-try:
+    need(shutil.which(program), f"{program} is not installed")
+with rig.Rig() as site:
     till = site.till
     till.RequestHandlerClass = LlamaHandler
     for path in [*rig.HERE.glob("*.mjs"), rig.HERE / "programs.py",
@@ -221,7 +220,4 @@ try:
     ]:
         threading.Thread(target=site.start(*words, keys=()).communicate, daemon=True).start()
     console = site.gateway()
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

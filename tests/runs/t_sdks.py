@@ -3,11 +3,10 @@
 
 import os
 import shutil
-import sys
 import unittest
 
 import rig
-from harness.testcase import TestCase
+from harness.testcase import TestCase, need
 
 SAMPLES = """
 import OpenAI from "openai";
@@ -66,11 +65,7 @@ class Sdks(TestCase):
 
 
 python, modules = os.environ.get("PAYONCE_SDK_PYTHON"), os.environ.get("NODE_PATH")
-rig.need(python and modules and shutil.which("node"), "the SDKs of .ci/install are not installed")
-site = rig.Rig()
-try:
+need(python and modules and shutil.which("node"), "the SDKs of .ci/install are not installed")
+with rig.Rig() as site:
     (site.top / "node_modules").symlink_to(modules)
-    passed = unittest.main(exit=False, warnings="ignore").result.wasSuccessful()
-finally:
-    site.close()
-sys.exit(not passed)
+    unittest.main(warnings="ignore")

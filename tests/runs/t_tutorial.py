@@ -24,7 +24,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "instance"))
 
 import home  # noqa: E402
-from harness import processes  # noqa: E402
+from harness import processes, testcase  # noqa: E402
 from harness.server import Handler  # noqa: E402
 
 PAGE = home.SOURCES / "doc/TUTORIAL.md"
@@ -150,15 +150,12 @@ def serve_tls(pem):
 
 
 if __name__ == "__main__":
-    if not os.access(python := os.environ.get("PAYONCE_SDK_PYTHON", ""), os.X_OK):
-        print("SKIP: PAYONCE_SDK_PYTHON names no Python")
-        sys.exit(77)
+    testcase.need(os.access(python := os.environ.get("PAYONCE_SDK_PYTHON", ""), os.X_OK),
+                  "PAYONCE_SDK_PYTHON names no Python")
     pictures, bundle = os.environ.get("PAYONCE_PICTURES"), sys.argv[1:2]
     way = next(way for way in WAYS if (bundle or WAYS[-1:])[0].endswith(way))
-    site = home.Home(binaries="/none" if bundle else None)
-    try:
-        signal.signal(signal.SIGALRM, lambda *_: sys.exit("a command does not end"))
-        signal.alarm(600)
+    with home.Home(binaries="/none" if bundle else None) as site:
+        testcase.fail_after(600, "a command does not end")
         Storyteller.employ(site)
         if sys.argv[2:]:
             serve_tls(sys.argv[2])
@@ -169,5 +166,3 @@ if __name__ == "__main__":
             site.write("download/quickstart",
                        f"#!/bin/sh\nln -s {home.programs()} build\n").chmod(0o755)
         follow()
-    finally:
-        site.close()

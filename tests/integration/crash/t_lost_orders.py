@@ -5,6 +5,7 @@ Each case arranges one order of events that the audit meets only by chance.
 """
 
 import concurrent.futures
+import contextlib
 import itertools
 import pathlib
 import shutil
@@ -244,11 +245,8 @@ CASES = [nobody_buys_for_a_caller_who_left, receipts_restore_orders, repeats_wai
          workers_that_still_connect_park_nothing, a_crash_loses_no_admitted_call,
          numbers_are_given_once]
 
-if not postgres.find_programs():
-    print("SKIP: no PostgreSQL server is installed")
-    sys.exit(77)
-site, has_passed = installation.Installation("."), False
-try:
+with contextlib.ExitStack() as end, installation.temporary() as site:
+    end.callback(pool.shutdown, wait=False, cancel_futures=True)
     site.create()
     north, south = site.add_host("north"), site.add_host("south")
     for case in CASES:
@@ -257,9 +255,3 @@ try:
                 host.wait_until_ready()
             case()
             print(f"ok at {site.history.now():.0f} s: {case.__name__}", flush=True)
-    has_passed = True
-finally:
-    site.close(keep=not has_passed)
-    pool.shutdown(wait=False, cancel_futures=True)
-    if not has_passed:
-        print(f"the history and the logs are in {site.top}")

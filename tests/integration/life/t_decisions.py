@@ -12,7 +12,7 @@ import sys
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 
-from harness import clients, history, installation, postgres, processes, vendor, web  # noqa: E402
+from harness import clients, history, installation, processes, vendor, web  # noqa: E402
 
 TAGS = (f"tag{n}" for n in itertools.count(1))
 DECISION = 'unknown { by = "ann" }'
@@ -243,11 +243,7 @@ CASES = [queued_tasks_are_requeued_at_once, retries_are_bought_and_nothing_else,
          a_search_adopts_unique_matches,
          a_batch_finishes_its_parked_rows, progress_says_what_rows_wait_for]
 
-if not postgres.find_programs():
-    print("SKIP: no PostgreSQL server is installed")
-    sys.exit(77)
-site, has_passed = installation.Installation(".", lease=3), False
-try:
+with installation.temporary(lease=3) as site:
     site.vendor.RequestHandlerClass = Failing
     site.create()
     host = site.add_host("north")
@@ -258,8 +254,3 @@ try:
         if case.__name__ in sys.argv or len(sys.argv) == 1:
             case()
             print(f"ok at {site.history.now():.0f} s: {case.__name__}", flush=True)
-    has_passed = True
-finally:
-    site.close(keep=not has_passed)
-    if not has_passed:
-        print(f"the history and the logs are in {site.top}")

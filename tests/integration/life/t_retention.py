@@ -11,7 +11,7 @@ import time
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 
-from harness import installation, postgres, processes
+from harness import installation, processes
 
 RETAIN = "retain { content = 7d  tasks = 90d }"
 
@@ -219,11 +219,7 @@ def an_undelivered_response_stays():
     processes.wait(lambda: state(undelivered) == "erased", "the next round")
 
 
-if not postgres.find_programs():
-    print("SKIP: no PostgreSQL server is installed")
-    sys.exit(77)
-site, has_passed = installation.Installation("."), False
-try:
+with installation.temporary() as site:
     site.create()
     north, south = site.add_host("north"), site.add_host("south")
     north.wait_until_ready()
@@ -232,8 +228,3 @@ try:
                  disk_use_is_shown, the_service_purges, an_undelivered_response_stays):
         case()
         print(f"ok at {site.history.now():.0f} s: {case.__name__}", flush=True)
-    has_passed = True
-finally:
-    site.close(keep=not has_passed)
-    if not has_passed:
-        print(f"the logs are in {site.top}")

@@ -1,5 +1,6 @@
 """payonce on several hosts, with its database, vendor and object store, in one directory."""
 
+import contextlib
 import os
 import pathlib
 import shutil
@@ -192,6 +193,17 @@ class Installation:
         shutil.rmtree(self.top / "bin", ignore_errors=True)
         if not keep:
             testcase.discard(self.top)
+
+
+@contextlib.contextmanager
+def temporary(**options):
+    """An installation of the current directory's build, which is still to be created."""
+    testcase.need(postgres.find_programs(), "no PostgreSQL server is installed")
+    site = Installation(".", **options)
+    try:
+        yield site
+    finally:
+        site.close(keep=False)
 
 
 def scratch():

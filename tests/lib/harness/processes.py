@@ -53,6 +53,11 @@ def run(*words, check=True):
     return process.returncode, output
 
 
+def sql(text, database):
+    """psql's unaligned output."""
+    return subprocess.check_output(["psql", "-XqAt", database, "-c", text], text=True).strip()
+
+
 def give(path):
     """Makes a file belong to the user who runs the programs."""
     if USER:

@@ -3,7 +3,6 @@
 A script that imports this outside in_sandbox of tests/gateway/python.sh is started again under it.
 """
 
-import collections
 import http.client
 import json
 import os
@@ -14,7 +13,7 @@ import sys
 
 from . import processes
 from .processes import free_port, wait
-from .server import Handler, Server, encode
+from .server import Scripted, encode
 
 if "SANDBOX_PID" not in os.environ:
     tests = pathlib.Path(__file__).resolve().parents[2]
@@ -28,29 +27,20 @@ DATABASE = f"host={SANDBOX}/run port=5432 user=payonce dbname=payonce"
 KEY = (SANDBOX / "secrets/openai").read_text().strip()
 JSON = {"content-type": "application/json"}
 SSE = {"content-type": "text/event-stream"}
-Request = collections.namedtuple("Request", "method path headers body")
 
 
-class Scripted(Handler):
-    """server.script(request) gives status, headers and a body or an iterator."""
+class Vendor(Scripted):
+    """The workers' polls and downloads bypass the script."""
 
-    def do_GET(self):
-        request = Request(self.command, self.path, self.headers, self.body())
-        if self.path.startswith("/file/"):
-            status, headers, body = 200, {}, b"\x89PNG\r\n\x1a\n"
-        elif self.headers["X-Worker"]:
-            status, headers, body = server.poll(request)
-        else:
-            server.seen.append(request)
-            status, headers, body = server.script(request)
-        self.send(status, headers, body)
-
-    do_POST = do_PUT = do_DELETE = do_GET
+    def respond(self, request):
+        if request.path.startswith("/file/"):
+            return 200, {}, b"\x89PNG\r\n\x1a\n"
+        return self.poll(request) if request.headers["X-Worker"] else super().respond(request)
 
 
-server = Server(Scripted, os.environ.get("HUB", "127.0.0.1"))
+server = Vendor(None, os.environ.get("HUB", "127.0.0.1"))
 server.poll = lambda _: (503, {"retry-after": "3600"}, "")
-VENDOR = server.start().url
+VENDOR = server.url
 
 
 def script(reply):
@@ -65,7 +55,7 @@ def run(*words):
 
 
 def sql(text, database=DATABASE):
-    return run("psql", "-XqAt", database, "-c", text).strip()
+    return processes.sql(text, database)
 
 
 def ended(response):

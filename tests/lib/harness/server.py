@@ -1,9 +1,12 @@
 """The base of every mock vendor in Python: a threaded HTTP/1.1 server on loopback."""
 
+import collections
 import contextlib
 import http.server
 import json
 import threading
+
+Request = collections.namedtuple("Request", "method path headers body")
 
 
 def encode(body):
@@ -68,3 +71,23 @@ class Server(http.server.ThreadingHTTPServer):
 
     def serve(self, request, address):
         self.RequestHandlerClass(request, address, self)
+
+
+class ScriptedHandler(Handler):
+    def do_GET(self):
+        self.send(*self.server.respond(Request(self.command, self.path, self.headers, self.body())))
+
+    do_POST = do_PUT = do_DELETE = do_GET
+
+
+class Scripted(Server):
+    """script(request) gives status, headers and a body or an iterator.  `seen` lists the requests."""
+
+    def __init__(self, script, address="127.0.0.1"):
+        super().__init__(ScriptedHandler, address)
+        self.script, self.seen = script, []
+        self.start()
+
+    def respond(self, request):
+        self.seen.append(request)
+        return self.script(request)

@@ -3,17 +3,45 @@
 A fixture passes its directory to watch() when it has made it, and to discard() at its end.
 """
 
+import atexit
 import contextlib
 import functools
 import os
 import pathlib
 import shutil
+import signal
 import sys
+import tempfile
 import unittest
+
+from . import processes
 
 LINES = 30
 FILES = 8
 watched = [pathlib.Path(os.environ["SANDBOX"])] if "SANDBOX_PID" in os.environ else []
+
+
+def need(is_there, what):
+    """Skips the whole script."""
+    if not is_there:
+        print(f"SKIP: {what}")
+        sys.exit(77)
+
+
+def fail_after(seconds, message):
+    def fail(*_):
+        raise AssertionError(message)
+
+    signal.signal(signal.SIGALRM, fail)
+    signal.alarm(seconds)
+
+
+def scratch(parent=None):
+    """A directory of the user who runs the programs.  It is discarded when the script ends."""
+    top = pathlib.Path(tempfile.mkdtemp(prefix="payonce-t.", dir=parent))
+    atexit.register(discard, top)
+    top.chmod(0o755)
+    return processes.give(top)
 
 
 def watch(directory):
