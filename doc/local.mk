@@ -8,7 +8,7 @@ dist_man_MANS += doc/payonce.conf.5 doc/provider.conf.5
 # the laws, the words, who does what; a picture of a task's life
 EXTRA_DIST += doc/BATCH.md doc/BENCHMARKS.md
 EXTRA_DIST += doc/COMPARE.md doc/DESIGN.md doc/PROMISE.md doc/RUNBOOK.md doc/SCALING.md \
-	doc/COSTS.md \
+	doc/COSTS.md doc/GLOSSARY.md \
 	doc/API.md doc/GATEWAY.md doc/WEBHOOKS.md doc/openapi.json \
 	doc/DEPLOYMENT.md doc/INSTANCE.md \
 	doc/PURGE.md doc/RUNS.md doc/TROUBLESHOOTING.md \
