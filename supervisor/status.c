@@ -31,14 +31,11 @@ static int
 print_pools(struct super *super, struct buf *b)
 {
 	const struct pool *p = NULL;
-	const struct child *c = NULL;
-	unsigned int n[CS_MAX];
+	const unsigned int *n = NULL;
 	int err = 0;
 
 	TAILQ_FOREACH(p, &super->pools, link) {
-		memset(n, 0, sizeof(n));
-		TAILQ_FOREACH(c, &p->children, pool_link)
-			n[c->state]++;
+		n = p->in_state;
 		if (err == 0)
 			err = buf_printf(b, "pool=%s/%s/%s waiting=%u "
 			    "starting=%u idle=%u busy=%u draining=%u dying=%u "

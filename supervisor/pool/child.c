@@ -59,6 +59,7 @@ child_new(struct pool *p, struct child **ret)
 	    (unsigned long long)c->generation);	/* only for people */
 	TAILQ_INSERT_TAIL(&p->super->children, c, all_link);
 	p->nchildren++;
+	p->in_state[c->state]++;
 	*ret = c;
 	return 0;
 }
@@ -73,6 +74,7 @@ child_free(struct child **cp)
 	child_close(c);
 	if (c->is_dirty)
 		TAILQ_REMOVE(&c->super->flush, c, flush_link);
+	c->pool->in_state[c->state]--;
 	TAILQ_REMOVE(&c->pool->children, c, pool_link);
 	TAILQ_REMOVE(&c->super->children, c, all_link);
 	mem_free(c);
@@ -82,11 +84,16 @@ child_free(struct child **cp)
 void
 child_free_gone(struct super *super)
 {
+	struct pool *p = NULL;
 	struct child *c = NULL, *next = NULL;
 
-	TAILQ_FOREACH_SAFE(c, &super->children, all_link, next) {
-		if (c->state == CS_GONE && c->ntasks == 0)
-			child_free(&c);
+	TAILQ_FOREACH(p, &super->pools, link) {
+		if (p->in_state[CS_GONE] == 0)
+			continue;
+		TAILQ_FOREACH_SAFE(c, &p->children, pool_link, next) {
+			if (c->state == CS_GONE && c->ntasks == 0)
+				child_free(&c);
+		}
 	}
 }
 
@@ -96,6 +103,7 @@ child_take_task(struct child *c, struct task *t)
 	t->child = c;
 	TAILQ_INSERT_TAIL(&c->tasks, t, child_link);
 	c->ntasks++;
+	c->pool->nassigned++;
 	child_event(c, CE_ASSIGNED);
 }
 
@@ -105,6 +113,7 @@ child_drop_task(struct child *c, struct task *t)
 	TAILQ_REMOVE(&c->tasks, t, child_link);
 	t->child = NULL;
 	c->ntasks--;
+	c->pool->nassigned--;
 	/* room for one more, though the task may stay in flight for hours */
 	if (c->pool->role == ROLE_SUBMIT && c->pool->kind->has_more)
 		c->super->claims.is_wanted = true;
@@ -147,6 +156,8 @@ child_event(struct child *c, enum cevent ev)
 		panic("worker=%s state %s: event %d cannot happen", c->name,
 		    child_state_name(from), (int)ev);
 	if (next != from) {
+		c->pool->in_state[from]--;
+		c->pool->in_state[next]++;
 		c->state = next;
 		c->since = mono_now();
 		if (child_state_bit(next) != 0)

@@ -98,18 +98,14 @@ unsigned int
 kind_submit_room(struct super *super, const struct kind *k)
 {
 	const struct pool *p = NULL;
-	const struct child *c = NULL;
 	unsigned int used = 0, room = 0;
 
 	if (k->conf == NULL)
 		return 0;
 	room = 2 * submit_limit(k);
 	TAILQ_FOREACH(p, &super->pools, link) {
-		if (p->kind != k || p->role != ROLE_SUBMIT)
-			continue;
-		used += p->nwaiting;
-		TAILQ_FOREACH(c, &p->children, pool_link)
-			used += c->ntasks;
+		if (p->kind == k && p->role == ROLE_SUBMIT)
+			used += p->nwaiting + p->nassigned;
 	}
 	return used < room ? room - used : 0;
 }

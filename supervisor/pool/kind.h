@@ -65,6 +65,12 @@ struct pool {
 	unsigned int		 nwaiting;
 	struct child_list	 children;
 	unsigned int		 nchildren;	/* all but GONE */
+	/*
+	 * A burst leaves many idle workers, so child.c keeps the counts that
+	 * each turn of the loop needs.
+	 */
+	unsigned int		 in_state[CS_MAX];
+	unsigned int		 nassigned;	/* tasks that workers have */
 	struct restart		 restart;
 	struct forkserver	 forkserver;
 	bool			 is_warned;	/* provider is not defined */

@@ -13,8 +13,6 @@
 #define POLL_OUT_MAX	((size_t)4 << 20)	/* bytes on the way to it */
 #define STARTING_MAX	32u	/* workers of a pool that start at once */
 
-static unsigned int	count_state(const struct pool *, enum cstate);
-
 static void
 give(struct super *super, struct child *c, struct task *t)
 {
@@ -40,17 +38,14 @@ static unsigned int
 submit_allowance(const struct pool *p)
 {
 	const struct kind *k = p->kind;
-	const struct child *c = NULL;
-	unsigned int allowed = 0, used = 0;
+	unsigned int allowed = 0;
 
 	if (p->role != ROLE_SUBMIT || k->brake.ambiguous == 0 ||
 	    k->conf == NULL || k->conf->breaker <= 0)
 		return UINT_MAX;
 	allowed = (unsigned int)k->conf->breaker > k->brake.ambiguous ?
 	    (unsigned int)k->conf->breaker - k->brake.ambiguous : 1;
-	TAILQ_FOREACH(c, &p->children, pool_link)
-		used += c->ntasks;
-	return allowed > used ? allowed - used : 0;
+	return allowed > p->nassigned ? allowed - p->nassigned : 0;
 }
 
 static bool
@@ -73,7 +68,7 @@ is_others_turn(struct super *super, const struct kind *k, const struct limit *l)
 		    (t = TAILQ_FIRST(&p->waiting)) != NULL &&
 		    limit_get(super, p->kind, t->model) == l &&
 		    !is_paused(p) && submit_allowance(p) > 0 &&
-		    count_state(p, CS_IDLE) > 0)
+		    p->in_state[CS_IDLE] > 0)
 			return true;
 	return false;
 }
@@ -156,19 +151,6 @@ assign_many(struct super *super, struct pool *p)
 		give(super, c, t);
 }
 
-static unsigned int
-count_state(const struct pool *p, enum cstate state)
-{
-	const struct child *c = NULL;
-	unsigned int n = 0;
-
-	TAILQ_FOREACH(c, &p->children, pool_link) {
-		if (c->state == state)
-			n++;
-	}
-	return n;
-}
-
 static void
 spawn_wanted(struct pool *p)
 {
@@ -187,10 +169,10 @@ spawn_wanted(struct pool *p)
 		p->is_warned = true;
 		return;
 	}
-	starting = count_state(p, CS_STARTING) + p->forkserver.pending;
+	starting = p->in_state[CS_STARTING] + p->forkserver.pending;
 	/* A poll worker that leaves makes room at once: it sends nothing. */
-	leaving = pool_is_shared(p) ? count_state(p, CS_DRAINING) +
-	    count_state(p, CS_DYING) : 0;
+	leaving = pool_is_shared(p) ? p->in_state[CS_DRAINING] +
+	    p->in_state[CS_DYING] : 0;
 	alive = p->nchildren + p->forkserver.pending - leaving;
 	want = pool_is_shared(p) ? 1 : p->nwaiting;
 	if (want > STARTING_MAX)
@@ -279,8 +261,8 @@ sched_pool(struct super *super, struct pool *p)
 	else
 		assign_one_each(super, p);
 	/* a poll worker that is only full for now needs no second one */
-	if (p->nwaiting > 0 && count_state(p, CS_IDLE) == 0 &&
-	    (!pool_is_shared(p) || count_state(p, CS_BUSY) == 0))
+	if (p->nwaiting > 0 && p->in_state[CS_IDLE] == 0 &&
+	    (!pool_is_shared(p) || p->in_state[CS_BUSY] == 0))
 		spawn_wanted(p);
 }
 
