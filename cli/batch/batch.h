@@ -120,6 +120,8 @@ struct batch {
 	size_t			 succeeded;		/* rows, at the end */
 	size_t			 unusable;		/* answers, the same */
 	size_t			 unsaved;		/* results not copied */
+	size_t			 linked;	/* of those, never downloaded */
+	int64_t			 linked_task;		/* the first of them */
 	size_t			 misread;		/* rows */
 	size_t			 purged;		/* rows with no copy */
 	char			 purged_names[200];	/* the first of them */
@@ -338,6 +340,7 @@ struct output {
 	void		*names;		/* of rows, and of the files saved */
 	struct buf	 files;		/* of the current row */
 	char		 error[512];	/* why those are incomplete, or "" */
+	int64_t		 linked_task;	/* has a file's link only, or 0 */
 	bool		 is_purged;	/* its result is erased */
 };
 

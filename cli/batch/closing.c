@@ -49,13 +49,31 @@ advise_unusable(const struct batch *b)
 	    "--redo NAMES", NULL, NULL);
 }
 
+/* The start of a command that reaches this batch's tasks. */
+static char *
+make_command(const struct batch *b)
+{
+	return b->real == NULL ? advice_command(b->cli) : again_command(
+	    "--state", b->real->guest[0] != '\0' ? b->out : b->real->state);
+}
+
+static void
+advise_linked(const struct batch *b)
+{
+	char	*command = make_command(b);
+
+	(void)printf("%zu row%s a link instead of a file; results.csv has the "
+	    "tasks.\n  To see the first link:\n    %s show %lld\n", b->linked,
+	    b->linked == 1 ? " has" : "s have", command != NULL ? command :
+	    "payonce", (long long)b->linked_task);
+	mem_free(command);
+}
+
 static void
 advise_stops(struct batch *b, const struct progress *p)
 {
 	const struct instance *real = b->real;
-	char		*command = real == NULL ? advice_command(b->cli) :
-			    again_command("--state", real->guest[0] != '\0' ?
-			    b->out : real->state);
+	char		*command = make_command(b);
 	PGresult	*res = db_query(b->cli, causes_sql, 1,
 			    (const char *[]){ b->job });
 	struct stops	 s = { .cli = b->cli, .out = stdout, .prefix = "",
@@ -100,9 +118,11 @@ closing_advise(struct batch *b, const struct progress *p, bool has_answers)
 	if (b->has_replaced)
 		(void)printf("the earlier answers.csv is in %s/replaced\n",
 		    b->out);
-	if (b->unsaved > 0)
+	if (b->linked > 0)
+		advise_linked(b);
+	if (b->unsaved > b->linked)
 		(void)printf("%zu rows were not copied; run this command where "
-		    "their files are readable\n", b->unsaved);
+		    "their files are readable\n", b->unsaved - b->linked);
 	advise_stops(b, p);
 	limit_advise(b, p);
 	if (b->unusable > 0)

@@ -231,6 +231,8 @@ take_row(struct collector *c, const PGresult *res, int i)
 	}
 	if (error[0] != '\0' && c->is_last && b->unsaved++ == 0)
 		term_wrap(b->cli, stderr, "payonce batch: ", "  ", error);
+	if (c->output.linked_task != 0 && c->is_last && b->linked++ == 0)
+		b->linked_task = c->output.linked_task;
 	s->is_final = error[0] == '\0' &&
 	    strcmp(db_text(res, i, "status"), "SUCCEEDED") == 0;
 	if (s->is_final && c->output.is_purged)

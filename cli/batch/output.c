@@ -24,6 +24,7 @@
 #include "common/pcm.h"
 #include "common/process/exitcodes.h"
 #include "common/server/fetch.h"
+#include "provider/json.h"
 
 #define FORMAT		".payonce-format"	/* older releases wrote none */
 #define LISTING_PART	".results.part"
@@ -286,6 +287,7 @@ save_file(struct output *o, const char *row, int number, struct jtext file)
 	    &text) != 0) {
 		(void)snprintf(o->error, sizeof(o->error), "file %d was not "
 		    "downloaded from the provider", number);
+		o->linked_task = json_count(jtext_child(file, "task"));
 		return;
 	}
 	if (i == 0 && strchr(basename(text), '.') != NULL)
@@ -316,6 +318,7 @@ output_save_row(struct output *o, const char *name, const char *files)
 	buf_init(&b, 4 * INPUT_BYTES_MAX);
 	buf_reset(&o->files);
 	o->error[0] = '\0';
+	o->linked_task = 0;
 	o->is_purged = false;
 	if (files != NULL && (is_ok = jtext_clean(files, strlen(files),
 	    &b) == 0)) {

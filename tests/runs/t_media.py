@@ -157,6 +157,10 @@ class Links(Case):
             self.said, _ = rig.finish(site.payonce(*shlex.split(command)))
         self.batch("gemini_interactions", OMNI, {"tag10": video("tag10 bucket", store=False)}, status=1)
         self.assertIn("was not downloaded", self.rows["tag10"]["error"])
+        self.assertNotIn("run this command where", self.said)
+        command, = re.findall(r"(?m)^ +\S*payonce (.*\bshow .*)$", self.said)
+        for _ in range(2):
+            self.assertIn("gs://clips/tag10.mp4", rig.finish(site.payonce(*shlex.split(command)))[0])
 
     def test_the_bucket_that_was_asked_for(self):
         rows = {tag: video(f"{tag} bucket", store=tag == "tag13") for tag in ("tag12", "tag13")}
