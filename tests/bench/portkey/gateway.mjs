@@ -1,6 +1,6 @@
 // gateway.mjs SANDBOX PAYONCE [tls [GROUPS]] - chat completions sent directly,
-// through payonce's gateway, that of ba82f125 and Portkey's, by turns.  PARTS in
-// the environment selects among: aims cpu short sizes beside distant budget burst.
+// through payonce's gateway, that of bb18dbcb and Portkey's, by turns.  PARTS in
+// the environment selects among: aims after cpu short sizes beside distant budget burst.
 // CALLS is the number that each of 16 callers makes in a turn, and AT_ONCE
 // that of the simultaneous calls in the table of aims.
 import assert from "node:assert/strict";
@@ -63,7 +63,7 @@ const distant = urlOf(await listen(net.createServer(delay)));
 let vendor, customers = 0;
 const sandbox = (top, bin) => ({ top, bin,
     conf: fs.readFileSync(`${top}/payonce.conf`, "utf8") });
-const sandboxes = { payonce: sandbox(dir, payonce), ba82f125:
+const sandboxes = { payonce: sandbox(dir, payonce), bb18dbcb:
     sandbox(`${dir}/../previous`, `${process.env.PREVIOUS}/payonce`) };
 const eachSandbox = (make) => Object.fromEntries(Object.entries(sandboxes).map(
     ([name, one]) => [name, make(one)]));
@@ -187,6 +187,7 @@ const pidIn = (path) => parseInt(fs.readFileSync(path, "utf8"));
 const pids = { portkey: [portkey.pid], ...eachSandbox(({ top }) =>
     [pidIn(`${top}/run/payonced.pid`), pidIn(`${top}/pg/postmaster.pid`)]) };
 const callsEach = Number(process.env.CALLS ?? 60), callsInAll = 16 * callsEach;
+const atOnce = Number(process.env.AT_ONCE ?? 1000);
 const rate = async (way) => callsInAll / await seconds(16,
     () => latency(callsEach, way));
 
@@ -248,7 +249,6 @@ async function memoryInFlight(way, count) {
 const parts = {
 	async aims() {
 		const table = {}, turns = [], megabytes = {};
-		const atOnce = Number(process.env.AT_ONCE ?? 1000);
 		const row = (title, figure, aim) => {
 			table[title] = { ...Object.fromEntries(gateways.map((way) =>
 			    [way, Number(figure(way).toFixed(2)) || "-"])), aim };
@@ -259,7 +259,7 @@ const parts = {
 			for (const way of gateways)
 				turns.push({ way, ...await busy(way) });
 		row("PostgreSQL's CPU for a call, ms", middle("database"),
-		    "half of ba82f125's");
+		    "bb18dbcb's");
 		row("other CPU for a call, ms", middle("own"), "");
 		row("calls/s, 16 callers", middle("calls"), "half of Portkey's");
 		await configure(distant);
@@ -269,10 +269,20 @@ const parts = {
 		for (const way of gateways)
 			megabytes[way] = await memoryInFlight(way, atOnce);
 		row(`${atOnce} calls at once, MB`, (way) => megabytes[way],
-		    "ba82f125's");
+		    "bb18dbcb's");
 		console.table(table);
 		console.log("load:", ...os.loadavg());
 		console.log("tasks/s beside graphile-worker: tests/bench/run life");
+	},
+	// The idle workers of a burst remain for a minute.
+	async after() {
+		const compare = async (title) => {
+			await byTurns(`calls/s, 16 callers, ${title}:`, gateways, rate);
+		};
+		await compare("before a burst");
+		for (const way of gateways)
+			await memoryInFlight(way, atOnce);
+		await compare(`after ${atOnce} calls at once`);
 	},
 	async cpu() {
 		for (let turn = 0; turn < 3; turn++)
