@@ -56,12 +56,18 @@ set_state(struct instance *o, const char *state, const char *guest)
 }
 
 static bool
-find_guest(struct instance *o, const char *state, const char *name)
+has_guest(const char *state, const char *name)
 {
 	char	 path[SITE_PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/" GUESTS "/%s", state, name);
-	if (!instance_exists(path))
+	return instance_exists(path);
+}
+
+static bool
+find_guest(struct instance *o, const char *state, const char *name)
+{
+	if (!has_guest(state, name))
 		return false;
 	set_state(o, state, name);
 	return true;
@@ -73,7 +79,9 @@ find_state(struct instance *o, const char *name, const char *record)
 {
 	struct instance	 usual = { .state = NULL };
 
-	if (instance_default_state(&usual, name) &&
+	/* Release 0.5 refuses a guest's batch, but leaves an empty state. */
+	if ((record == NULL || !has_guest(record, name)) &&
+	    instance_default_state(&usual, name) &&
 	    instance_exists(usual.state))
 		set_state(o, usual.state, NULL);
 	else if (instance_default_state(&usual, INSTANCE_RUNS) &&
