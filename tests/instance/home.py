@@ -8,7 +8,9 @@ import functools
 import os
 import pathlib
 import re
+import subprocess
 import sys
+import unittest
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
@@ -35,6 +37,17 @@ def scratch():
 def programs(build=".", sources=SOURCES):
     """A copy that the ordinary user can reach."""
     return copy_programs(scratch(), build, sources)
+
+
+def released_path(commit):
+    """A PATH with the programs of that release."""
+    built = subprocess.run([SOURCES / "tests/upgrade/build-release", commit], stdout=subprocess.PIPE, text=True,
+                           check=False)
+    if built.returncode == 77:
+        raise unittest.SkipTest("that release is not in the history")
+    built.check_returncode()
+    build = pathlib.Path(built.stdout.strip())
+    return f"{programs(build, build.parent)}:/usr/bin:/bin"
 
 
 class Home(Account):

@@ -8,7 +8,6 @@ import pathlib
 import re
 import shlex
 import signal
-import subprocess
 import unittest
 import urllib.request
 
@@ -295,16 +294,14 @@ class Instance(TestCase):
         again = shlex.join(["payonce", "run", "night", "--real-money", "--", *ask("tag1")])
         self.assertEqual(counts(finish(h.start("sh", "-ec", f"{steps}\n{again}"))), (1, 0))
 
-    def path_of_ba82f125(self):
-        build = subprocess.run([home.SOURCES / "tests/upgrade/build-release", "ba82f125"],
-                               stdout=subprocess.PIPE, text=True, check=False)
-        if build.returncode == 77:
-            self.skipTest("that release is not in the history")
-        old = pathlib.Path(build.stdout.strip())
-        return f"{home.programs(old, old.parent)}:/usr/bin:/bin"
-
     def test_a_run_and_a_text_batch_of_ba82f125_go_on_after_a_power_cut(self):
-        h, old = self.enter(), self.path_of_ba82f125()
+        self.go_on_after_a_power_cut("ba82f125")
+
+    def test_a_run_and_a_text_batch_of_bb18dbcb_go_on_after_a_power_cut(self):
+        self.go_on_after_a_power_cut("bb18dbcb")
+
+    def go_on_after_a_power_cut(self, release):
+        h, old = self.enter(), home.released_path(release)
         keys = {"REPLICATE_API_TOKEN": REPLICATE_KEY, "REPLICATE_BASE_URL": h.till.url}
         predict = replicate("r models/a/b/predictions -H 'Prefer: wait' -d \"$1\"",
                             '{"input": {"prompt": "tag1 held"}}')
@@ -321,7 +318,7 @@ class Instance(TestCase):
                 "-c", "SELECT status FROM payonce.generation_task")).split())
 
         processes.wait(lambda: statuses() == ["RUNNING", "SUBMITTED", "SUCCEEDED"], "the rows")
-        # That release has no keeper; the parent of its database server stands for it.
+        # 0.4.0 has no keeper; the parent of its database server stands for it.
         servers = [(state / "pg/postmaster.pid").read_text().split()[0] for state in h.states()]
         processes.kill_family({os.getsid(int(processes.read_proc(pid, "stat").rpartition(") ")[2].split()[1]))
                                for pid in servers})
@@ -348,7 +345,7 @@ class Instance(TestCase):
         self.assertEqual([len(answers) for answers in h.till.charges.values()], [1, 1, 1, 1])
 
     def test_the_state_of_ba82f125_opens(self):
-        h, old = self.enter(), self.path_of_ba82f125()
+        h, old = self.enter(), home.released_path("ba82f125")
         h.write("rows.csv", "tag\ntag2\ntag3\n")
         h.write("loopback.conf", f"provider openai_chat {{ base = '{h.till.url}/v1' }}")
         finish(h.start("payonce", *BATCH, "--settings", "loopback.conf", PATH=old))

@@ -2,7 +2,6 @@
 """A state directory in the places where people keep it: copies, volumes and containers."""
 
 import os
-import pathlib
 import pwd
 import shutil
 import socket
@@ -88,12 +87,7 @@ class Places(TestCase):
 
     def test_another_release_is_refused_and_named(self):
         h = self.h
-        build = subprocess.run([home.SOURCES / "tests/upgrade/build-release", "ba82f125"],
-                               stdout=subprocess.PIPE, text=True, check=False)
-        if build.returncode == 77:
-            self.skipTest("that release is not in the history")
-        old = pathlib.Path(build.stdout.strip())
-        run = h.hold(PATH=f"{home.programs(old, old.parent)}:/usr/bin:/bin")
+        run = h.hold(PATH=home.released_path("ba82f125"))
         out = h.run("night", *ask("tag1"), status=1)
         self.assertIn("another release of payonce, 0.4.0", out)
         self.assertIn("buys all of it again", out)

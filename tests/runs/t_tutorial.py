@@ -106,20 +106,23 @@ def check_stories(site):
     assert {path.stem: path.read_text() for path in site.dir.glob("stories/*.txt")} == STORIES
 
 
-def take_picture(console, name):
+def take_picture(site, console, name, pictures):
     assert PAGE.with_name(name).is_file() or pictures, f"doc/{name} is missing"
     if pictures:
         subprocess.run(["node", HERE / "picture.mjs", site.dir / "profile", console,
                         pathlib.Path(pictures, name)], check=True)
 
 
-def follow():
+def offer_checkout(site):
+    site.write("download/quickstart", f"#!/bin/sh\nln -s {home.programs()} build\n").chmod(0o755)
+
+
+def follow(site, page, python, way, pictures=None):
     first, second = (Terminal(site, python, "--without-pip" * (way != ".whl")) for _ in range(2))
     output = console = None
-    for language, block, picture in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$|^!\[.*?\]\((.*?)\)",
-                                               PAGE.read_text()):
+    for language, block, picture in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$|^!\[.*?\]\((.*?)\)", page):
         if picture:
-            take_picture(console, picture)
+            take_picture(site, console, picture, pictures)
         elif language == "python":
             (site.dir / "stories/stories.py").write_text(block)
         elif language == "text":
@@ -163,6 +166,5 @@ if __name__ == "__main__":
         if bundle:
             shutil.copy(bundle[0], site.dir / "download")
         else:
-            site.write("download/quickstart",
-                       f"#!/bin/sh\nln -s {home.programs()} build\n").chmod(0o755)
-        follow()
+            offer_checkout(site)
+        follow(site, PAGE.read_text(), python, way, pictures)

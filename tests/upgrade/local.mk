@@ -6,10 +6,11 @@ upgrade_scripts = \
 	tests/upgrade/t_from_6937d36.sh \
 	tests/upgrade/t_from_b7da2d4.sh \
 	tests/upgrade/t_from_ba82f125.sh \
+	tests/upgrade/t_from_bb18dbcb.sh \
 	tests/upgrade/t_from_f4d989e.sh \
 	tests/upgrade/t_manuals.py \
-	tests/upgrade/t_rolling.sh \
-	tests/upgrade/t_runs_from_ba82f125.py
+	tests/upgrade/t_private.py \
+	tests/upgrade/t_rolling.sh
 FULL_TESTS += $(upgrade_scripts)
 TESTS += tests/upgrade/t_interface.sh tests/upgrade/t_version.sh
 EXTRA_DIST += $(upgrade_scripts) tests/upgrade/build-release \

@@ -189,7 +189,7 @@ roll()
 	down
 }
 
-[ $# -gt 0 ] || set -- f4d989e b7da2d4 ba82f125 05820be8 06fb4b54
+[ $# -gt 0 ] || set -- f4d989e b7da2d4 ba82f125 05820be8 06fb4b54 bb18dbcb
 for release; do
 	roll "$release"
 done

@@ -182,7 +182,7 @@ def batch_without_a_service(m, command, sheet):
     same({row["model"] for row in m.charges()}, {"fal-ai/flux/dev/image-to-image"})
 
 
-@example("tickets.csv --out", r"\A--set ")
+@example("tickets.csv --out.*Ticket Text", r"\A--set .*temperature")
 def batch_of_texts(m, command, settings):
     m.start('kind chat { provider = openai_chat  model = "gpt-4o" }')
     m.write("tickets.csv", "Ticket Text,Owner\nIt is broken,ann\n")
@@ -196,6 +196,30 @@ def batch_of_texts(m, command, settings):
     same(plain["messages"], [{"role": "user", "content": "Classify: It is broken"}])
     same(changed, plain | {"service_tier": "flex", "temperature": 0,
                            "generationConfig": {"maxOutputTokens": 200}})
+
+
+@example(r"\Aprintf 'name,ticket", r"\A--set .*reasoning")
+def first_batch_of_texts(m, text, settings):
+    m.start('kind chat { provider = openai_chat  model = "gpt-4o"  models = {"gpt-4o", "gpt-4o-mini"} }')
+    for _ in range(2):
+        m.at_terminal(text, "yes")
+        has((m.dir / "triaged/answers.csv").read_text(), "^ann,.*,(billing|tech)", "^bob,.*,(billing|tech)")
+    m.write("tickets.csv", "name,ticket,model\ncat,It is broken,gpt-4o-mini\n")
+    m.at_terminal(f"{text.splitlines()[1]} {settings}", "yes")
+    _, _, (_, last) = m.vendors.requests("/chat/completions")
+    same((last["service_tier"], last["reasoning"], last["model"]), ("flex", {"effort": "low"}, "gpt-4o-mini"))
+
+
+@example("tickets.csv --out.*--half-price")
+def batch_at_half_price(m, text):
+    m.start('kind chat { provider = openai_chat  model = "gpt-4o" }\n'
+            "provider openai_chat { batch { interval = 0.1  gather = 1 } }")
+    m.write("tickets.csv", "name,ticket\nann,It is broken\n")
+    m.write("triage.txt", "Classify: {{ticket}}")
+    for _ in range(2):
+        m.at_terminal(text, "yes")
+        has((m.dir / "triaged/answers.csv").read_text(), "^ann,.*,tech,high")
+    same(([batch.size for batch in m.vendors.batches.all.values()], m.vendors.requests("/chat/completions")), ([1], []))
 
 
 @example(r"Describe \{\{product")
@@ -587,6 +611,7 @@ def purge_with_a_store(m, text):
     tasks = [m.buy("image"), m.buy("image", None, ", customer => 'acme'"), m.buy("image"),
              m.buy("image")]
     m.age(tasks[0])
+    m.sh("payonce run nightly-17 --limit 1 -- true")
     m.sh(text)
     same([(t["id"], t["input"] == {}) for t in m.tasks()], [(41, True), (42, True), (43, False)])
     same([file_of(task).exists() for task in tasks], [False, False, False, True])

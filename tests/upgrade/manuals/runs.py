@@ -42,6 +42,12 @@ CHANGED = {
         "    payonce run stories --retry-parked ...\n"
         "payonce: run stories: 3 replayed, ...; 1 with an unknown outcome; 1 refused",
 }
+# The same for the tutorial of bb18dbcb.
+CHANGED_SINCE_0_5 = {
+    "$0.005865  gpt-5.4-mini\n": "$0.005865  gpt-5.4-mini  Write a ...\n",
+    # The cause of each parked call has a line of its own.
+    "1 call is parked: its response was lost, and may have been billed.": "1 call is parked:",
+}
 
 
 def sdk_python():
@@ -94,6 +100,9 @@ def run_and_report(m, text, inspect, report):
     same(len(chats(m)), 50)
     found, wanted = json.loads((m.dir / "report.json").read_text()), json.loads(report)
     [account] = wanted.pop("accounts")
+    # 0.5's example also has refused and lost calls, which this run lacks.
+    for key in {"rebought", "refused", "causes", "at_risk"} & wanted.keys():
+        same(type(found[key]), type(wanted.pop(key)))
     same({key: found[key] for key in wanted}, wanted)
     assert any(other.items() >= account.items() for other in found["accounts"]), found
     watch, cost = map(m.sh, inspect.splitlines())
@@ -104,7 +113,7 @@ def run_and_report(m, text, inspect, report):
 @example(r"\Apayonce run NAME")
 def run_with_a_limit(m, text):
     start_flat(m)
-    command = re.sub(r"\[(.*) USD\]", r"\1 0.10", text).replace("COMMAND...\n", "python agent.py")
+    command = re.sub(r"\[.*\]", "--limit 0.10", text).replace("COMMAND...\n", "python agent.py")
     has(m.sh(f"{PYTHON}echo 3 >calls; {command} || echo status $?"),
         "HTTP Error 402", "0 replayed.* 2 bought", "^status 1$")
     same(len(chats(m)), 2)
@@ -168,8 +177,8 @@ def run_with_fal(m, text):
         same((tutorial.home.counts(output), len(m.charges())), (counts, 3))
 
 
-@example(r"\Aexport OPENAI_API_KEY=\.\.\.", r"\A\$ payonce run")
-def run_without_a_service(m, first, second):
+@example(r"\Aexport OPENAI_API_KEY=\.\.\.", r"\A\$ payonce run", r"\Apayonce list --runs +#")
+def run_without_a_service(m, first, second, verbs):
     export, command = first.replace("...", "made-up-key").splitlines()
     again, summary = second.removeprefix("$ ").splitlines()
     with contextlib.closing(tutorial.home.Home()) as site:
@@ -177,11 +186,18 @@ def run_without_a_service(m, first, second):
         site.environment |= {"OPENAI_BASE_URL": f"{m.vendors.url}/v1",
                              "ANTHROPIC_BASE_URL": m.vendors.url}
         site.write("agent.py", AGENT)
+        site.write("evaluate.py", AGENT)
         site.paste(f"{PYTHON}echo 30 >calls; {export}; {command}")
         same(site.paste(f"{PYTHON}echo 50 >calls; {export}; {again}").splitlines()[-1], summary)
         same([headers["Authorization"] for headers, _ in chats(m)], ["Bearer made-up-key"] * 50)
         accounts = json.loads((site.dir / "report.json").read_text())["accounts"]
-        same({account["key"] for account in accounts}, {"openai", "anthropic"})
+        same({account["key"] for account in accounts}, set(re.findall(r"(\w+)_api_key", export.lower())))
+        runs, parked, console, purge = verbs.splitlines()
+        has(site.paste(f"{runs}\n{parked}"), r"nightly-17.* 50 .*\$2\.00", "nothing is parked")
+        viewer = site.start(*console.split())
+        tutorial.home.read_until(viewer, "Ctrl-C")
+        viewer.terminate()
+        has(site.paste(purge), "50 tasks")
         site.await_stop()
         same(site.files_with("made-up-key"), [])
 
@@ -193,7 +209,7 @@ def first_tutorial(_, page):
     for old, new in CHANGED.items():
         assert old in page
         page = page.replace(old, new)
-    with contextlib.closing(tutorial.home.Home(binaries="/none")) as site:
+    with tutorial.home.Home(binaries="/none") as site:
         tutorial.Storyteller.employ(site)
         (processes.directory(site.dir / "download") / "build").symlink_to(tutorial.home.programs())
         first = terminal = tutorial.Terminal(site, python)
@@ -218,3 +234,16 @@ def first_tutorial(_, page):
         same(first.read()[1], 0)
         site.await_stop()
         same(site.files_with("sk-your-key"), [])
+
+
+@example("bb18dbcb:doc/TUTORIAL.md")
+def second_tutorial(_, page):
+    python = sdk_python()
+    for old, new in CHANGED_SINCE_0_5.items():
+        assert old in page
+        page = page.replace(old, new)
+    with tutorial.home.Home(binaries="/none") as site:
+        tutorial.Storyteller.employ(site)
+        processes.directory(site.dir / "download")
+        tutorial.offer_checkout(site)
+        tutorial.follow(site, page, python, "./quickstart")

@@ -5,6 +5,7 @@ import http.client
 import json
 import urllib.parse
 
+from harness.batches import Batches
 from harness.server import Handler, Server
 from harness.vendor import PNG
 
@@ -15,6 +16,8 @@ FOUR_CENTS = {"id": "c1", "object": "chat.completion", "model": "gpt-4o",
               "usage": {"prompt_tokens": 0, "completion_tokens": 4000},
               "choices": [{"index": 0, "finish_reason": "stop",
                            "message": {"role": "assistant", "content": "done"}}]}
+TRIAGED = FOUR_CENTS | {"choices": [{"finish_reason": "stop",
+                                     "message": {"content": '{"team": "tech", "urgency": "high"}'}}]}
 TO_MOCK = {"/v1/models/pricing/estimate": "/prepare/quote",
            "/storage/upload/initiate": "/prepare/upload"}
 
@@ -24,6 +27,8 @@ class VendorsHandler(Handler):
         url, body, server = urllib.parse.urlsplit(self.path), self.body(), self.server
         request = json.loads(body) if body.startswith(b"{") else None
         server.seen.append((url.path, self.headers, request or body))
+        if url.path.startswith(("/v1/files", "/v1/batches")) and server.batches.serve(self, body):
+            return None
         if url.path == "/v1/models/pricing":
             return self.reply(200, {"prices": [
                 {"endpoint_id": model, "unit_price": server.unit_price, "unit": "images",
@@ -55,7 +60,7 @@ class VendorsHandler(Handler):
         self.reply(response.status, response.read(), response.headers["Content-Type"])
         return mock.close()
 
-    do_GET = do_POST = respond
+    do_GET = do_POST = do_DELETE = respond
 
 
 class Vendors(Server):
@@ -70,6 +75,7 @@ class Vendors(Server):
 
     def reset(self):
         self.seen, self.fal_requests, self.unit_price, self.is_flat = [], [], 1, False
+        self.batches = Batches(lambda *_: TRIAGED)
 
     def requests(self, path):
         """The headers and bodies of the requests whose path ends so."""
