@@ -96,14 +96,22 @@ poll_out_ms(const struct poll_task *t)
 static int64_t
 poll_delay_ms(const struct poll_task *t)
 {
-	const int64_t usual = provider_poll_delay_ms(t->p->w->provider,
-	    poll_out_ms(t), t->missed);
+	const struct provider *p = t->p->w->provider;
+	const int64_t usual = provider_poll_delay_ms(p, poll_out_ms(t),
+	    t->missed);
+	const int64_t longest = provider_poll_delay_ms(p, INT64_MAX, 0);
+	int64_t likely = 0;
 
 	if (t->stream != NULL && t->cancels == 0)
 		return spread(usual * 10);
 	if (t->late_ms == 0 || t->missed > 0)
 		return spread(usual);
-	return poll_likely_ms(t, usual);
+	/*
+	 * A measured duration includes the time in which no host polled, which
+	 * may be days.  So it never postpones a poll beyond interval_max.
+	 */
+	likely = poll_likely_ms(t, usual);
+	return likely < longest ? likely : spread(longest);
 }
 
 /*

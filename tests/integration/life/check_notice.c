@@ -100,6 +100,25 @@ START_TEST(test_learns)
 }
 END_TEST
 
+/* The last generations were collected after a host had been off for days. */
+START_TEST(test_learned_too_long)
+{
+	int64_t task = 0;
+
+	rig->fal_poll = "stream = {} interval = 0.02 interval_max = 0.1";
+	rig_start(rig);
+	rig_sql(rig, "SELECT payonce.enqueue('image', '{}') "
+	    "FROM generate_series(1, 3)");
+	rig_wait_sql(rig, 30000, "SELECT count(usual_ms) = 1 FROM "
+	    "payonce.duration");
+	rig_sql(rig, "UPDATE payonce.duration SET early_ms = 259200000, "
+	    "usual_ms = 259200000, late_ms = 259200000");
+	task = rig_enqueue(rig, "image", "{\"mock\": {\"latency_ms\": 500}}");
+	rig_wait_status(rig, task, "SUCCEEDED", 20000);
+	rig_stop(rig);
+}
+END_TEST
+
 /* Many tasks together ask no more often than the file allows. */
 START_TEST(test_rate)
 {
@@ -125,7 +144,7 @@ int
 main(int argc, char **argv)
 {
 	const TTest *tests[] = { test_hears, test_keeps_connections,
-		test_stream_fails, test_learns, test_rate };
+		test_stream_fails, test_learns, test_learned_too_long, test_rate };
 
 	return suite_run(argc, argv, "notice", tests, SUITE_COUNT(tests), 90);
 }
