@@ -82,15 +82,46 @@ ask_release(const char *state)
 	return release;
 }
 
+/* Release 0.4 writes no pid into the lock file, so the kernel is asked. */
+static long long
+find_locker(const char *state)
+{
+	char		 path[SITE_PATH_MAX], line[TEXT_MAX];
+	char		*text = directory_read_in(state, SITE_LOCK, TEXT_MAX);
+	const char	*at = text != NULL ? text : "";
+	long long	 pid = num_take(&at);
+	struct stat	 lock;
+	FILE		*locks;
+
+	mem_free(text);
+	(void)snprintf(path, sizeof(path), "%s/" SITE_LOCK, state);
+	if (pid != 0 || stat(path, &lock) != 0 ||
+	    (locks = fopen("/proc/locks", "re")) == NULL)
+		return pid;
+	/* 1: FLOCK  ADVISORY  WRITE PID MAJOR:MINOR:INODE 0 EOF */
+	while (pid == 0 && fgets(line, sizeof(line), locks) != NULL) {
+		const char	*inode = strrchr(line, ':');
+
+		if (inode == NULL || strstr(line, ": FLOCK") == NULL ||
+		    (at = strstr(line, "WRITE ")) == NULL)
+			continue;
+		inode++;
+		at += strlen("WRITE ");
+		if ((ino_t)num_take(&inode) == lock.st_ino)
+			pid = num_take(&at);
+	}
+	(void)fclose(locks);
+	return pid;
+}
+
 /* An earlier release that no longer serves is stopping, so it is awaited. */
 static bool
-is_stopping_here(const char *state, const char *lock)
+is_stopping_here(const char *state)
 {
 	char	 proc[48], *name, *release = NULL;
 	bool	 is_stopping;
 
-	(void)snprintf(proc, sizeof(proc), "/proc/%lld",
-	    (long long)num_take(&lock));
+	(void)snprintf(proc, sizeof(proc), "/proc/%lld", find_locker(state));
 	name = directory_read_in(proc, "comm", TEXT_MAX);
 	is_stopping = name != NULL && strcmp(name, "payonce\n") == 0 &&
 	    (release = ask_release(state)) == NULL;
@@ -118,7 +149,7 @@ holder_find(const char *state, char ret_host[HOST_NAME_MAX + 1])
 		else if (kill((pid_t)keeper, 0) == 0 || errno != ESRCH)
 			holder = HOLDER_HERE;
 		(void)strlcpy(ret_host, host, HOST_NAME_MAX + 1);
-	} else if (lock != NULL && is_stopping_here(state, lock))
+	} else if (is_stopping_here(state))
 		holder = HOLDER_HERE;
 	mem_free(text);
 	mem_free(lock);
@@ -141,9 +172,7 @@ int
 holder_refuse_release(const struct cli *cli, const char *state,
     const char *release, bool is_here)
 {
-	char		*found = release == NULL ? ask_release(state) : NULL;
-	char		*lock = directory_read_in(state, SITE_LOCK, TEXT_MAX);
-	const char	*at = lock != NULL ? lock : "";
+	char	*found = release == NULL ? ask_release(state) : NULL;
 
 	release = found != NULL ? found : release;
 	if (release == NULL && !is_here)
@@ -154,8 +183,7 @@ holder_refuse_release(const struct cli *cli, const char *state,
 		cli_fail(cli, "let its commands end. " SITE_OTHER_STATE,
 		    "%s is in use by another release of payonce%s%s, as "
 		    "process %lld", state, release != NULL ? ", " : "",
-		    release != NULL ? release : "", (long long)num_take(&at));
-	mem_free(lock);
+		    release != NULL ? release : "", find_locker(state));
 	mem_free(found);
 	return EXIT_CODE_FAILED;
 }

@@ -4,6 +4,7 @@
 import os
 import pwd
 import shutil
+import signal
 import socket
 import subprocess
 import types
@@ -89,21 +90,32 @@ class Places(TestCase):
         h = self.h
         run = h.hold(PATH=home.released_path("ba82f125"))
         out = h.run("night", *ask("tag1"), status=1)
-        self.assertIn("another release of payonce, 0.4.0", out)
+        self.assertRegex(out, r"another release of payonce, 0\.4\.0, as process [1-9]")
         self.assertIn("buys all of it again", out)
         finish(run)
 
-    def test_an_earlier_release_that_is_stopping_is_awaited(self):
-        h = self.h
-        h.run("night", *ask("tag1"))
-        h.await_stop()
-        h.paste("cp /bin/sh payonce")
-        stopping = h.start("flock", "-F", h.state / "sandbox.lock", "./payonce", "-c",
-                           f"echo $$ >{h.state}/sandbox.lock; echo locked; read line; true")
-        read_until(stopping, "locked")
+    def test_ba82f125_is_awaited_while_it_stops(self):
+        self.await_release("ba82f125")
+
+    def test_bb18dbcb_is_awaited_while_it_stops(self):
+        self.await_release("bb18dbcb")
+
+    def await_release(self, release):
+        """Its database takes long to stop, as on a busy disk."""
+        h, old = self.h, home.released_path(release)
+        holder = h.hold(PATH=old)
+        h.run("night", *ask("tag1"), PATH=old)
+        server = processes.look_up(int((h.state / "pg/postmaster.pid").read_text().split()[0]))
+        checkpointer, = (p for p in processes.family({server.session}) if "checkpointer" in p.title)
+        processes.send(checkpointer, signal.SIGSTOP)
+        finish(holder)
+        processes.wait(lambda: "stopping" in (h.state / "pg/postmaster.pid").read_text())
         run = h.start_run("night", *ask("tag1"))
-        read_until(run, "starting or stopping")
-        finish(stopping)
+        log = h.state / "log/postgres.log"
+        # The command asks every 20 ms, and gives up on a foreign holder after 2 s.
+        processes.wait(lambda: run.poll() is not None or log.read_text().count("is shutting down") > 150
+                       or not processes.is_alive(checkpointer))
+        processes.send(checkpointer, signal.SIGCONT)
         self.assertEqual(counts(finish(run)), (1, 0))
 
     def test_the_gateway_listens_where_it_is_told_and_needs_its_key(self):
