@@ -144,7 +144,8 @@ int
 main(int argc, char **argv)
 {
 	const TTest *tests[] = { test_hears, test_keeps_connections,
-		test_stream_fails, test_learns, test_learned_too_long, test_rate };
+		test_stream_fails, test_learns, test_learned_too_long,
+		test_rate };
 
 	return suite_run(argc, argv, "notice", tests, SUITE_COUNT(tests), 90);
 }
