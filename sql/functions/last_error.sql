@@ -59,6 +59,11 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 BEGIN
+	IF (CASE WHEN OLD.last_error IS NULL THEN OLD.lease_owner = payonce.batch_owner()
+	    ELSE OLD.status <> NEW.status OR (OLD.files_host = payonce.batch_owner()
+	    AND NEW.files_host <> OLD.files_host) END) IS NOT TRUE THEN
+		RETURN NEW;
+	END IF;
 	IF OLD.status = 'OUTCOME_UNKNOWN' OR OLD.files_host = payonce.batch_owner()
 	    OR NEW.status IN ('SUBMITTED', 'SUCCEEDED', 'FAILED')
 	    OR (NEW.status = 'CANCELED' AND NEW.submit_started_at IS NOT NULL) THEN
@@ -81,11 +86,7 @@ END $$;
 DROP TRIGGER IF EXISTS settle_error ON payonce.generation_task;
 CREATE TRIGGER settle_error
     BEFORE UPDATE OF status, files_host ON payonce.generation_task FOR EACH ROW
-    WHEN (CASE WHEN OLD.last_error IS NOT NULL THEN OLD.status <> NEW.status
-	OR (OLD.files_host = payonce.batch_owner()
-	AND NEW.files_host <> OLD.files_host)
-	ELSE OLD.lease_owner = payonce.batch_owner()
-	AND NEW.status IN ('PENDING', 'OUTCOME_UNKNOWN') END)
+    WHEN (OLD.last_error IS NOT NULL OR NEW.status = ANY ('{PENDING,OUTCOME_UNKNOWN}'))
     EXECUTE FUNCTION payonce.settle_error();
 
 -- A refused carrier is replaced by another, which starts with the same error.

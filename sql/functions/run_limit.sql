@@ -8,6 +8,11 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 BEGIN
+	-- Most batches have no limit, and this test costs less than the insert's.
+	IF TG_NAME = 'count_batch_spend' AND NOT EXISTS (SELECT FROM payonce.budget b
+	    WHERE b.name = payonce.batch_limit_name(NEW.job_id)) THEN
+		RETURN NULL;
+	END IF;
 	INSERT INTO payonce.run_spend
 	SELECT NEW.job_id, coalesce(c.currency, 'USD'), c.cost
 	  FROM (VALUES (NEW.currency, CASE WHEN num_nonnulls(
