@@ -94,6 +94,19 @@ class Places(TestCase):
         self.assertIn("buys all of it again", out)
         finish(run)
 
+    def test_a_long_wait_for_the_lock_is_explained(self):
+        h = self.h
+        h.run("night", *ask("tag1"))
+        h.await_stop()
+        h.paste("cp /bin/sh payonce")
+        stopping = h.start("flock", "-F", h.state / "sandbox.lock", "./payonce", "-c",
+                           f"echo $$ >{h.state}/sandbox.lock; echo locked; read line; true")
+        read_until(stopping, "locked")
+        run = h.start_run("night", *ask("tag1"))
+        read_until(run, "starting or stopping")
+        finish(stopping)
+        self.assertEqual(counts(finish(run)), (1, 0))
+
     def test_ba82f125_is_awaited_while_it_stops(self):
         self.await_release("ba82f125")
 
