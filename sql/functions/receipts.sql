@@ -17,9 +17,8 @@ $$;
 --               the next only where the attempt can have been sent once
 --   throttled, account, unsent
 --               marked RUNNING or parked without an id -> mark cleared, PENDING
---               unsent: only what was sent once at most, and only by the lease
---               token that won the mark: an earlier try, or another host's,
---               says nothing of the request that may have left
+--               If a failover loses such a try, the same attempt is sent again.
+--               So a receipt clears only the mark that its own lease token won.
 --   sent        nothing by itself
 -- A row that knows less than its receipt is brought there first (recollect).
 -- Verdicts: applied; known; noted (nothing to do for a request that may have
@@ -120,7 +119,8 @@ BEGIN
 			    AND t.result IS NULL
 			THEN 'reject' ELSE 'superseded' END
 		    WHEN a.class IN ('throttled', 'account') THEN
-			CASE WHEN t.submit_started_at IS NULL THEN 'known'
+			CASE WHEN t.submit_started_at IS NULL
+			    OR (t.mark_token = a.token) IS NOT TRUE THEN 'known'
 			WHEN t.status IN ('RUNNING', 'OUTCOME_UNKNOWN')
 			    AND t.remote_request_id IS NULL
 			    AND t.result IS NULL

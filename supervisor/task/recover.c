@@ -131,7 +131,9 @@ decide_by_receipt(struct super *super, struct task *t)
 	if (err == 0 && f.created_us != 0 && f.created_us != t->created_us)
 		err = PO_ENOENT;
 	/* An earlier try says nothing about the request that was marked. */
-	if (err == 0 && f.class == RECEIPT_UNSENT && f.token != t->mark_token)
+	if (err == 0 && f.token != t->mark_token &&
+	    (f.class == RECEIPT_UNSENT || f.class == RECEIPT_THROTTLED ||
+	    f.class == RECEIPT_ACCOUNT))
 		err = PO_ENOENT;
 	switch (err) {
 	case PO_EBUSY:

@@ -293,6 +293,33 @@ START_TEST(unsent_speaks_for_itself)
 END_TEST
 
 /*
+ * A failover lost a throttled try, so the attempt was sent again.  When
+ * that refusal is replayed, it must not clear the second mark.  A mark that
+ * was restored from a receipt has no token.
+ */
+START_TEST(refusal_keeps_another_mark)
+{
+	static const char *const shapes[] = { "marked", "parked" };
+	static const char *const tokens[] = { "mark_token + 1", "NULL" };
+	PGconn	*db = sqltask_new_db();
+
+	for (int i = 0; i < 4; i++) {
+		const long	 task = sqltask_make(db, shapes[i % 2]);
+		char		*verdict;
+
+		pgtest_exec(db, "UPDATE payonce.generation_task SET"
+		    " mark_token = %s WHERE id = %ld", tokens[i / 2], task);
+		verdict = apply(db, task, 1, _i);
+		ck_assert_str_eq(verdict, "known");
+		free(verdict);
+	}
+	ck_assert_int_eq(pgtest_int(db, "SELECT count(submit_started_at) FROM"
+	    " payonce.generation_task WHERE attempt = 1"), 4);
+	PQfinish(db);
+}
+END_TEST
+
+/*
  * A refusal speaks for all requests of an attempt.  A look-up is none; with a
  * key there may have been a second one.
  */
@@ -403,6 +430,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, columns_after);
 	tcase_add_test(tc, a_person_has_the_last_word);
 	tcase_add_test(tc, unsent_speaks_for_itself);
+	tcase_add_loop_test(tc, refusal_keeps_another_mark, UNSENT, NCLASSES);
 	tcase_add_test(tc, refused_and_looked_up);
 	tcase_add_test(tc, many_at_once);
 	tcase_add_test(tc, what_is_told_is_not_parked);
