@@ -270,7 +270,7 @@ BEGIN
 		   FROM payonce.rows_of(b) r JOIN payonce.generation_task t ON t.id = r.id
 		  WHERE r.status = 'SUBMITTED';
 	END IF;
-	IF c.submit_started_at IS NOT NULL AND c.status <> 'SUBMITTED' THEN
+	IF c.status NOT IN ('PENDING', 'SUBMITTED') THEN
 		PERFORM payonce.resume_after(b.tasks);
 	END IF;
 	UPDATE payonce.batch_queue q

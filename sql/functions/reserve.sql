@@ -121,6 +121,9 @@ BEGIN
 			t.provider, NULL, NULL, NULL, t.customer, t.job_id)) b
 		 WHERE t.id = ANY (p_ids) AND b.hard IS NOT NULL
 		   AND t.reason IS DISTINCT FROM 'reserved'
+		   -- A refused carrier has freed nothing.  If it woke its own rows,
+		   -- they would be uploaded and refused without end.
+		   AND NOT payonce.is_carrier(t.provider)
 		 GROUP BY 1, 3
 	LOOP
 		CONTINUE WHEN (SELECT l.calls > 0 AND l.spent < (v.budget).hard

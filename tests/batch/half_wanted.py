@@ -132,6 +132,21 @@ class Prices(Waiting):
                 processes.wait(lambda: self.statuses() == ["PENDING"] + ["SUCCEEDED"] * 3, "the cheap rows")
                 self.assertEqual([batch.size for batch in self.made()], [3])
 
+    def test_budget_for_everything_repeats_no_upload(self):
+        """Such a budget also matches the carrier, whose return must not wake the refused rows."""
+        self.fresh(3)
+        site.db.execute("""INSERT INTO payonce.budget (name, hard, currency, per, by_host)
+            SELECT 'all', coalesce(sum(spent + at_risk), 0) + 0.1, 'USD', 'ever', '' FROM payonce.attempt_cost""")
+        self.addCleanup(site.db.execute, "DELETE FROM payonce.budget WHERE name = 'all'")
+        vendor.is_held, uploads = True, len(vendor.uploads)
+        self.batch("--no-wait", "--max-tokens", "16000")
+        processes.wait(lambda: "SUBMITTED" in self.statuses() or len(vendor.uploads) > uploads + 2, "one row")
+        self.assertEqual(len(vendor.uploads), uploads + 2)
+        self.assertEqual(sorted(self.statuses()), ["PENDING", "PENDING", "SUBMITTED"])
+        vendor.is_held = False
+        self.batch("--max-tokens", "16000")
+        self.assert_bought_once()
+
     def test_customer_blocks_no_other(self):
         vendor.is_held = True
 
