@@ -11,6 +11,7 @@
 
 #include "common/log.h"
 #include "common/process/exitcodes.h"
+#include "common/text.h"
 #include "provider/carrier.h"
 
 #define POLL_DELAY_MAX	300000	/* a Retry-After beyond it is not believed */
@@ -102,6 +103,9 @@ poll_delay_ms(const struct poll_task *t)
 	const int64_t longest = provider_poll_delay_ms(p, INT64_MAX, 0);
 	int64_t likely = 0;
 
+	/* A vendor batch has ended, so its age must not delay the download. */
+	if (t->roster != NULL && t->answer != NULL)
+		return spread(provider_poll_delay_ms(p, 0, t->missed));
 	if (t->stream != NULL && t->cancels == 0)
 		return spread(usual * 10);
 	if (t->late_ms == 0 || t->missed > 0)
@@ -154,6 +158,15 @@ poll_grant_grace(struct poll_task *t, int64_t unwatched_ms)
 bool
 poll_extend(struct poll_task *t)
 {
+	const int64_t lease_ms = t->p->w->lease_ms;
+
+	/*
+	 * If the provider says that it lacks the request, the network is up.
+	 * As for a missing file, it is then asked again only for a lease.
+	 */
+	if (text_is_same(t->job.finding, "absent") &&
+	    mono_left_ms(t->grace_end) > lease_ms)
+		poll_grant_grace(t, lease_ms);
 	if (!mono_is_before(mono_now(), t->grace_end))
 		return false;
 	t->deadline = t->grace_end;
