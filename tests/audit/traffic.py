@@ -12,6 +12,8 @@ from ways import WAYS
 
 ORDERS_PER_SECOND = 9
 SAMPLES = 3
+# The vendor runs in this process.  Beside a thousand callers it would let paid requests time out.
+FINAL_CALLERS = 48
 GATEWAY = "plain", "stream", "polled"
 # Three in a row would look like trouble at the vendor, so a kind has two.
 REFUSED = [("sql", "claude"), ("text", "claude"), ("api", "chat"), ("text", "chat")]
@@ -27,6 +29,7 @@ class Traffic:
         self.counts = collections.Counter()
         self.threads, self.old, self.ages, self.expired = [], [], [], []
         self.has_begun, self.is_closed, self.is_final = (threading.Event() for _ in range(3))
+        self.final_slots = threading.Semaphore(FINAL_CALLERS)
 
     def draw(self, way):
         chance, client = self.chance, self.chance.choice(self.clients)
@@ -155,7 +158,8 @@ class Traffic:
         self.is_final.wait()
         time.sleep(delay % 2)
         while is_worth_repeating():
-            answers = client.place(order)
+            with self.final_slots:
+                answers = client.place(order)
             if all(answer.state != "error" for answer in answers.values()):
                 break
             time.sleep(1)

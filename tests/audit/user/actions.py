@@ -225,12 +225,14 @@ def max_spend(user):
 @action()
 def tight_limit(user):
     """Allows one more row than the vendor has billed, by a run's --limit or a budget."""
-    limit = one_more_row(user, not has_trait(user, "run"))
+    limit = one_more_row(user, False)
     if has_trait(user, "run"):
         user.repeat(user.random.choice(["--limit", "--max-spend"]), str(limit))
         user.go_on()
         return
     user.project.set_budget(limit)
+    # A batch's own budget without a period counts only that batch, but the verdict adds up all charges.
+    user.project.budget = one_more_row(user, True)
     user.repeat()
     user.project.set_budget(None)
 
