@@ -24,6 +24,8 @@ ROWS = f"""SELECT id, kind, status, reason, detail, input, result, files_host, r
     ARRAY(SELECT parent FROM payonce.task_dep WHERE child = id) AS parents,
     (SELECT max(substring(e.detail FROM 11)::bigint) FROM payonce.task_event e
         WHERE e.task_id = t.id AND e.attempt = t.attempt AND e.detail ~ '^with task ') AS carrier,
+    ARRAY(SELECT substring(e.detail FROM 11)::bigint FROM payonce.task_event e
+        WHERE e.task_id = t.id AND e.attempt = t.attempt AND e.reason = 'gathered') AS gathered_into,
     {OVER_BUDGET} AS is_over_budget
     FROM payonce.generation_task t WHERE (%s OR finished_at IS NULL)
     AND (kind !~ '-vendor-batch$' OR status IN ('PENDING', 'RUNNING', 'SUBMITTED')) ORDER BY id"""

@@ -226,6 +226,12 @@ def requeued(name="kill-supervisor", host="north", seconds=1, began=41, ends="ma
     return history.fault(began, began + seconds, name, host, **facts)
 
 
+def gathered(carrier, **facts):
+    """A row fails with this carrier.  Task 101 is the one that the faults hit."""
+    return requeued(way="half", task=101, kind="chat-vendor-batch", **facts).row(
+        status="FAILED", marked=None, gathered_into=[carrier])
+
+
 def renumbered(number):
     """The standby has task 1 of the order, which was canceled.  The caller polls that number."""
     history = Forged().order(way="polled", key=None).call(10, 30, state="missing")
@@ -374,6 +380,10 @@ CASES = [
     ("lost-order", after_sibling(is_same_call=False)),
     ("", requeued()),
     ("", requeued(ends=None)),
+    ("", gathered(101)),
+    ("lost-order", gathered(102)),
+    ("lost-order", gathered(101, host="south")),
+    ("lost-order", gathered(101).charge().row()),
     ("lost-order", requeued().drop(event="transition", logged=16)),
     ("lost-order", requeued().drop(event="fault", began=21)),
     ("lost-order", requeued(began=31, seconds=10).drop(name="kill-host", began=31)),

@@ -384,8 +384,10 @@ def has_used_up_requeues(books, order, answer):
     # A job or a program reports the failure of one step for the later ones too.
     tags = order["tags"] if order["way"] in ("job", "run") else [order["tag"]]
     tasks = collections.defaultdict(list)
+    # The rows of a vendor batch are never claimed.  They fail with their carrier.
+    carriers = {task for row in books.rows[order["tag"]] for task in row.get("gathered_into", [])}
     for event in books.events["transition"]:
-        tag = books.tag_of(event | {"tag": None})
+        tag = order["tag"] if event["id"] in carriers else books.tag_of(event | {"tag": None})
         if tag in tags and (event["kind"] == "copy" or all(
                 charge["at"] >= answer["at"] for charge in books.of("charge", tag))):
             tasks[event["id"]].append(event)
