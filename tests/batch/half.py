@@ -492,6 +492,29 @@ class Failovers(Case):
         self.finish()
         self.assertEqual([batch.size for batch in self.made()], [4, 2])
 
+    def test_lost_refusal_is_replayed_after_the_retry(self):
+        """One host's 429 is lost, so another host sends the same attempt.  This row is at full price."""
+        self.fresh(1, "claude")
+        site.host.payonce("hold", self.kind, "--note", "a test")
+        self.batch("--no-wait", half=False)
+        site.cluster.cut_replication()
+        vendor.override = lambda *_: (429, {"Retry-After": "60"}, {"error": {"message": "slow down"}})
+        site.host.payonce("release", self.kind)
+        processes.wait(lambda: self.tasks()[0]["attempt"] > 1, "the refusal")
+        self.fail_over()
+        site.host.kill()
+        vendor.reset()
+        self.arm("submit.answered", "kill")
+        other = site.add_host("other")
+        self.addCleanup(other.payonce, "drain", "--retire")
+        other.payonce("release", self.kind)
+        processes.wait(lambda: self.statuses() == ["OUTCOME_UNKNOWN"], "the retry to park")
+        site.cluster.build_standby()
+        site.host.start()
+        self.fail_over()
+        self.assertEqual((self.statuses(), site.bills[self.rows[0]]), (["OUTCOME_UNKNOWN"], 1))
+        site.host.payonce("resolve", self.tasks()[0]["id"], "failed", "--actor", "ann", "--note", "a test")
+
     def test_host_of_the_second_batch_reports_late(self):
         first, late = site.host, site.add_host("late")
         self.addCleanup(late.payonce, "drain", "--retire")
