@@ -107,8 +107,7 @@ search(struct cli *cli, const PGresult *plan, const struct retry_options *o,
 	buf_done(&ids);
 	(void)buf_putc(settled, '{');
 	for (int i = 0; i < PQntuples(res); i++)
-		if (strcmp(db_text(res, i, "outcome"), "none") != 0 &&
-		    strcmp(db_text(res, i, "outcome"), "denied") != 0)
+		if (strcmp(db_text(res, i, "outcome"), "none") != 0)
 			add_id(settled, db_text(res, i, "id"));
 	PQclear(res);
 	return res != NULL && buf_putc(settled, '}') == 0 ? 0 :

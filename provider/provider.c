@@ -212,6 +212,12 @@ provider_finds_in_list(const struct provider *p)
 }
 
 bool
+provider_finds_by_own(const struct provider *p)
+{
+	return find_uses(p, PLACE_OWN) || find_uses(p, PLACE_IDEM);
+}
+
+bool
 provider_asks_quote(const struct provider *p)
 {
 	return p->is_quoted && p->quote.urls.count > 0;

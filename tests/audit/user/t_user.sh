@@ -1,5 +1,8 @@
 #!/bin/sh
-# t_user.sh - one seed of the user for each flow, and results that have expired.
+# t_user.sh - one seed of the user for each flow, and stories that those lack.
+set -e
 run=${srcdir:-.}/tests/audit/user/run
-"$run" 1 2 3 4 5 6 &&
-	"$run" --flows clip,half-anthropic --actions expired-results --length 1 1 2
+"$run" 1 2 3 4 5 6
+"$run" --flows clip,half-anthropic --actions expired-results --length 1 1 2
+# With these seeds the list gets a 403, a 404 and a 401.
+"$run" --flows clip --actions failing-list --length 1 1 4 6
