@@ -1,0 +1,1 @@
+-- Only functions change: a throttled try clears no mark but its own (receipts.sql).
