@@ -211,10 +211,15 @@ provider_finds_in_list(const struct provider *p)
 	return p->find_rules.rows.count > 0;
 }
 
+/*
+ * A look-up by our own id gets a 404 if the request is unknown, or from a
+ * compatible server that stores nothing.  Any other list always exists.
+ */
 bool
-provider_finds_by_own(const struct provider *p)
+provider_404_is_miss(const struct provider *p)
 {
-	return find_uses(p, PLACE_OWN) || find_uses(p, PLACE_IDEM);
+	return !provider_is_carrier(p) &&
+	    (find_uses(p, PLACE_OWN) || find_uses(p, PLACE_IDEM));
 }
 
 bool

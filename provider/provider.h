@@ -80,8 +80,8 @@ bool		 provider_has_key_check(const struct provider *);
 bool		 provider_has_list(const struct provider *);
 /* Whether the look-up reads a list, and not the request itself. */
 bool		 provider_finds_in_list(const struct provider *);
-/* Whether the look-up goes by an id of ours, and not by the input. */
-bool		 provider_finds_by_own(const struct provider *);
+/* Whether a 404 for the look-up means that the provider lacks the request. */
+bool		 provider_404_is_miss(const struct provider *);
 /*
  * provider_find_echo() appends what a look-up recognizes a request by, as a
  * list of pointers into its input: ["/text"].  Equal inputs look the same then.

@@ -83,12 +83,13 @@ fetch(struct search *s, const char *url, struct page *ret)
 			break;
 	}
 	if (ret->status / 100 == 2 || (ret->status == 404 &&
-	    provider_finds_by_own(s->trial.provider)))
+	    provider_404_is_miss(s->trial.provider)))
 		return (ret->body = mem_strndup(body, ret->len)) != NULL &&
 		    (ret->url = mem_strdup(url)) != NULL;
 	s->is_denied = ret->status == 401 || ret->status == 403;
 	if (ret->status != 0)
-		cli_fail(s->trial.cli, ret->status / 100 == 4 ? "check whether "
+		cli_fail(s->trial.cli, ret->status / 100 == 4 &&
+		    ret->status != 429 ? "check whether "
 		    "the key may read that list. If it never will, only "
 		    "`payonce resolve ID requeue` buys again, and may pay "
 		    "twice" : "try again", "%s does not "

@@ -127,7 +127,8 @@ submit_on_found(struct http_call *c, void *arg)
 		submit_find(s);
 	} else {
 		s->job.finding = s->pages.is_ambiguous ? "ambiguous" :
-		    is_answered || s->pages.pages > 0 ? "absent" : NULL;
+		    (is_answered && provider_404_is_miss(s->w->provider)) ||
+		    s->pages.pages > 0 ? "absent" : NULL;
 		submit_find_missed(s);
 	}
 }

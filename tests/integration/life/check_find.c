@@ -68,6 +68,8 @@ static struct rawd_script scripts[] = {
 	FOUND("twin", RAW_ID("twin")),
 	{ .path = "/s/odd/*", .head = RAW_JSON("409 Twin", "{}") },
 	FOUND("odd", MISSED),
+	LOST("unlisted", CLOSED), PAGE("unlisted?n=2", "{\"rows\":[]}"),
+	LOST("nolist", CLOSED), { .path = "/l/nolist?n=2", .head = MISSED },
 	LOST("slow", CLOSED),
 	{ .path = "/l/slow?n=2", .head = RAW_OK("{\"rows\":[]}"), .uses = 1 },
 	PAGE("slow?n=2", "{" HIT("slow", "slow") "}"),
@@ -98,6 +100,7 @@ find_start(void)
 		/* over before a worker could use it */
 		{ "stale", "idempotency { ttl = 5 }" },
 		{ "seek", FIND }, { "none", "" },
+		{ "brief", LIST("retry_for = 1") },
 		{ "link", LIST("next = {\"/next\"}") },
 		{ "cursor", LIST("next = {\"/next\"} page_param = After") },
 		{ "offset", LIST("more_if = {'/more'} page_param = skip") },
@@ -266,6 +269,29 @@ START_TEST(test_pages_and_repeats)
 }
 END_TEST
 
+/* Only the cause "absent" lets --retry-parked buy again. */
+START_TEST(test_a_missing_list_denies_nothing)
+{
+	static const char *const rows[][3] = {
+		{ "seek", "closed_miss", "absent" },
+		{ "brief", "unlisted", "absent" },
+		{ "brief", "nolist", "lookup" },
+	};
+
+	find_start();
+	for (size_t i = 0; i < SUITE_COUNT(rows); i++) {
+		const int64_t task = find_enqueue(rows[i][0], rows[i][1]);
+
+		find_expect(task, rows[i][1], "OUTCOME_UNKNOWN",
+		    "lookup_missed", 1);
+		ck_assert_str_eq(rig_sql(rig, "SELECT payonce.task_cause(t) "
+		    "FROM payonce.generation_task t WHERE id = %lld",
+		    (long long)task), rows[i][2]);
+	}
+	hostile_done(&rawd);
+}
+END_TEST
+
 /* "I have that already": then it knows the id, too. */
 START_TEST(test_duplicate)
 {
@@ -284,7 +310,8 @@ int
 main(int argc, char **argv)
 {
 	const TTest *tests[] = { test_lost_answers, test_look_up,
-	    test_pages_and_repeats, test_duplicate };
+	    test_pages_and_repeats, test_a_missing_list_denies_nothing,
+	    test_duplicate };
 
 	return suite_run(argc, argv, "find", tests, SUITE_COUNT(tests), 60);
 }
