@@ -8,9 +8,15 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 BEGIN
-	-- Most batches have no limit, and this test costs less than the insert's.
-	IF TG_NAME = 'count_batch_spend' AND NOT EXISTS (SELECT FROM payonce.budget b
-	    WHERE b.name = payonce.batch_limit_name(NEW.job_id)) THEN
+	-- The sum is kept for every run, and for a batch that has a limit.
+	IF TG_NAME = 'count_run_spend' THEN
+		PERFORM FROM payonce.job j
+		  WHERE j.id = NEW.job_id AND j.dedupe_key LIKE 'payonce-run %';
+	END IF;
+	IF NOT FOUND THEN
+		PERFORM FROM payonce.budget b WHERE b.name = payonce.batch_limit_name(NEW.job_id);
+	END IF;
+	IF NOT FOUND THEN
 		RETURN NULL;
 	END IF;
 	INSERT INTO payonce.run_spend
@@ -22,9 +28,7 @@ BEGIN
 		    AND num_nonnulls(OLD.submit_started_at, OLD.cost_actual) > 0
 		THEN -coalesce(OLD.cost_actual, OLD.cost_estimated) END))
 	    AS c(currency, cost)
-	 WHERE c.cost <> 0 AND (SELECT j.dedupe_key LIKE 'payonce-run %' OR EXISTS (
-		SELECT FROM payonce.budget b WHERE b.name = payonce.batch_limit_name(j.id))
-		FROM payonce.job j WHERE j.id = NEW.job_id);
+	 WHERE c.cost <> 0;
 	-- A run's rows are added up when its calls are admitted.
 	IF FOUND AND TG_NAME = 'count_batch_spend' THEN
 		PERFORM payonce.add_up_run_spend(NEW.job_id);

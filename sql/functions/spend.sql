@@ -52,6 +52,10 @@ DECLARE
 		    v_body #> '{response,inlinedResponses,inlinedResponses,0,response,
 			usageMetadata}', v_body->'metrics', p_result->'usage');
 	v_total	bigint;
+	v_extra	bigint := 0;	-- input tokens that the vendor counts separately
+	v_key	text;
+	v_value	jsonb;
+	n	bigint;
 BEGIN
 	-- Titan and Llama at Bedrock count at the top level.
 	IF v_body ?| '{inputTextTokenCount,prompt_token_count}' THEN
@@ -60,25 +64,35 @@ BEGIN
 	IF jsonb_typeof(v_usage) IS DISTINCT FROM 'object' THEN
 		RETURN;
 	END IF;
-	SELECT max(u.n) FILTER (WHERE u.key IN ('prompt_tokens', 'input_tokens',
-		'inputTokens', 'promptTokenCount', 'input_token_count',
-		'inputTextTokenCount', 'prompt_token_count'))
-	    + coalesce(sum(u.n) FILTER (WHERE u.key IN ('cache_read_input_tokens',
-		'cache_creation_input_tokens', 'cacheReadInputTokens',
-		'cacheWriteInputTokens', 'toolUsePromptTokenCount')), 0),
-	    max(u.n) FILTER (WHERE u.key IN ('prompt_tokens_details',
-		'input_tokens_details', 'cache_read_input_tokens',
-		'cacheReadInputTokens', 'cachedContentTokenCount',
-		'prompt_cache_hit_tokens')),
-	    sum(u.n) FILTER (WHERE u.key IN ('completion_tokens', 'output_tokens',
-		'outputTokens', 'candidatesTokenCount', 'thoughtsTokenCount',
-		'output_token_count', 'generation_token_count')),
-	    max(u.n) FILTER (WHERE u.key = 'total_tokens')
-	  INTO input, cached, output, v_total
-	  FROM (SELECT e.key, CASE WHEN jsonb_typeof(v.n) = 'number' THEN CASE
-		    WHEN v.n::numeric BETWEEN 0 AND 1e12 THEN v.n::bigint END END AS n
-		  FROM jsonb_each(v_usage) e,
-		       coalesce(e.value->'cached_tokens', e.value) v(n)) u;
+	-- This runs for each task that ends, and a loop costs less than starting a query.
+	v_usage := jsonb_path_query_array(v_usage, 'strict $.keyvalue()');
+	FOR i IN 0 .. jsonb_array_length(v_usage) - 1 LOOP
+		v_key := v_usage->i->>'key';
+		v_value := coalesce(v_usage->i->'value'->'cached_tokens', v_usage->i->'value');
+		CONTINUE WHEN jsonb_typeof(v_value) <> 'number';
+		CONTINUE WHEN v_value::numeric NOT BETWEEN 0 AND 1e12;
+		n := v_value::bigint;
+		IF v_key IN ('prompt_tokens', 'input_tokens', 'inputTokens', 'promptTokenCount',
+		    'input_token_count', 'inputTextTokenCount', 'prompt_token_count') THEN
+			input := greatest(input, n);
+		ELSIF v_key IN ('cache_read_input_tokens', 'cache_creation_input_tokens',
+		    'cacheReadInputTokens', 'cacheWriteInputTokens',
+		    'toolUsePromptTokenCount') THEN
+			v_extra := v_extra + n;
+		ELSIF v_key IN ('completion_tokens', 'output_tokens', 'outputTokens',
+		    'candidatesTokenCount', 'thoughtsTokenCount', 'output_token_count',
+		    'generation_token_count') THEN
+			output := coalesce(output, 0) + n;
+		ELSIF v_key = 'total_tokens' THEN
+			v_total := n;
+		END IF;
+		IF v_key IN ('prompt_tokens_details', 'input_tokens_details',
+		    'cache_read_input_tokens', 'cacheReadInputTokens',
+		    'cachedContentTokenCount', 'prompt_cache_hit_tokens') THEN
+			cached := greatest(cached, n);
+		END IF;
+	END LOOP;
+	input := input + v_extra;
 	-- xAI counts reasoning beside the completion; embeddings may have only a total.
 	IF output IS NULL THEN
 		input := coalesce(input, v_total);

@@ -1,0 +1,1 @@
+-- Only functions change: counting the tokens and the spend of a task is cheaper.
