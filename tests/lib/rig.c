@@ -103,7 +103,8 @@ rig_fail(struct rig *r, const char *file, int line, const char *fmt, ...)
 {
 	va_list ap;
 
-	fprintf(stderr, "%s:%d: ", file, line);
+	/* tools/test-summary shows the first line that starts like this. */
+	fprintf(stderr, "FAIL at %s:%d: ", file, line);
 	va_start(ap, fmt);
 	vfprintf(stderr, fmt, ap);
 	va_end(ap);

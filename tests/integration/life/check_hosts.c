@@ -30,6 +30,7 @@
 
 static pid_t	db_relay[HOSTS];
 static pid_t	mock_relay[HOSTS];
+static int	cut_tasks;
 
 static void	hosts_enqueue(const char *kind, int count);
 static bool	hosts_isolate(void);
@@ -435,30 +436,47 @@ hosts_check_cut(const char *owner, const char *at)
 	    "AND at > '%s'", owner, at), 1);
 }
 
+/*
+ * Returns when this host both polls and submits.  The other hosts may take all
+ * of a fixed number of tasks before that, so the queue is refilled.
+ */
+static void
+hosts_make_busy(const char *owner)
+{
+	do {
+		if (rig_sql_int(rig, "SELECT count(*) FROM payonce."
+		    "generation_task WHERE status = 'PENDING'") == 0) {
+			hosts_enqueue("image", TASKS / 2);
+			hosts_enqueue("pred", TASKS / 2);
+			cut_tasks += TASKS;
+		}
+		rig_pause_ms(5);
+	} while (strcmp(rig_sql(rig, "SELECT count(*) FILTER (WHERE status = "
+	    "'SUBMITTED') >= 2 AND bool_or(status = 'RUNNING' AND "
+	    "submit_started_at IS NOT NULL) FROM payonce.generation_task "
+	    "WHERE payonce.host_of(lease_owner) = '%s'", owner), "t") != 0);
+}
+
 static void
 hosts_cut(int sig)
 {
 	char *owner, *at;
 	int h;
 
+	cut_tasks = 0;
 	rig->lease_s = 2;
 	if (!hosts_isolate())
 		return;
 	rig->lenient_log = true;
-	hosts_enqueue("image", TASKS / 2);
-	hosts_enqueue("pred", TASKS / 2);
 	for (h = 0; h < HOSTS; h++)
 		rig_wait_ready(rig, h, 20000);
-	rig_wait_sql(rig, 20000, "SELECT count(*) FILTER (WHERE status = "
-	    "'SUBMITTED') >= 2 AND bool_or(status = 'RUNNING' AND "
-	    "submit_started_at IS NOT NULL) FROM payonce.generation_task, "
-	    "payonce.host h WHERE h.pid = %d AND "
-	    "payonce.host_of(lease_owner) = h.owner", (int)rig->hosts[0].pid);
 	/* two that work and one that listens; each may be on its way */
 	while (hosts_count_connections(rig->hosts[0].pid) != 3)
 		rig_pause_ms(20);
 	owner = rig_sql(rig, "SELECT owner FROM payonce.host WHERE pid = %d",
 	    (int)rig->hosts[0].pid);
+	hosts_make_busy(owner);
+	ck_assert_int_le(hosts_count_connections(rig->hosts[0].pid), 3);
 	at = rig_sql(rig, "SELECT clock_timestamp()");
 	ck_assert_int_eq(kill(db_relay[0], sig), 0);
 	hosts_wait_settled();
@@ -597,7 +615,7 @@ hosts_wait_settled(void)
 {
 	rig_wait_sql(rig, 90000, "SELECT count(*) = %d FROM "
 	    "payonce.generation_task WHERE status IN ('SUCCEEDED', "
-	    "'OUTCOME_UNKNOWN')", TASKS);
+	    "'OUTCOME_UNKNOWN')", cut_tasks);
 }
 
 /* Healed: nothing stays parked that a receipt knows the id of. */
@@ -608,7 +626,7 @@ hosts_check_parked(void)
 
 	do {
 		known = 0;
-		for (id = 1; id <= TASKS; id++)
+		for (id = 1; id <= cut_tasks; id++)
 			if (strcmp(rig_status(rig, id), "OUTCOME_UNKNOWN") ==
 			    0 && rig_has_receipt(rig, id, 1, "\"request_id\":"))
 				known = id;
@@ -625,7 +643,7 @@ hosts_check(void)
 	int64_t id;
 	int charges;
 
-	for (id = 1; id <= TASKS; id++) {
+	for (id = 1; id <= cut_tasks; id++) {
 		charges = rig_count_charges(rig, id);
 		ck_assert_msg(charges <= 1, "task %lld is charged %d times",
 		    (long long)id, charges);
