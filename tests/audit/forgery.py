@@ -29,6 +29,9 @@ def class_of(books: verdict.Books, tag: str) -> str:
 def is_forbidden(books: verdict.Books, tag: str) -> bool:
     """Whether the order may not be billed.  A purged key that was not billed since may be."""
     if not (charges := books.of("charge", tag)):
+        # If a failover lost it with its cancel, and its caller then had it sent, a charge is in order.
+        if any(books.forgetting(tag, (0, sent["at"])) for sent in books.of("rejection", tag)):
+            return False
         return any(cancel["verdict"] == "canceled" for cancel in books.of("cancel", tag))
     return bool(books.orders[tag]["is_batch"]) or all(
         gone["began"] < charges[-1]["at"] for gone in books.of("gone", tag))

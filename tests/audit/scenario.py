@@ -171,6 +171,12 @@ def has_backlog(site):
         UNION ALL SELECT WHERE payonce.barrier_floor() > 0""")
 
 
+def await_refusal(site):
+    """Whether a request that is always refused has failed, or does so soon."""
+    return processes.poll(lambda: site.db.ask("""SELECT FROM payonce.generation_task
+        WHERE status = 'FAILED' AND reason IN ('http_403', 'http_500')"""), 4 * site.lease, interval=0.2)
+
+
 def read_rows(site, dead_id, with_ended):
     rows, stranded = site.db.ask(ROWS, with_ended), set()
     for row in rows:
@@ -253,8 +259,10 @@ def run(site, seed, names, seconds, sdk, density):
         host.wait_until_ready()
     processes.wait(lambda: have_reported(site), "both hosts to replay their receipts")
     # If all refused requests were in flight on the destroyed host, none would ever fail.
-    processes.poll(lambda: not site.is_wide or site.db.ask("""SELECT FROM payonce.generation_task
-        WHERE status = 'FAILED' AND reason IN ('http_403', 'http_500')"""), 4 * site.lease, interval=0.2)
+    if site.is_wide and not await_refusal(site):
+        # Kills may have parked or ended all of them.
+        traffic.place_special("sql", "claude", is_refused=True)
+        await_refusal(site)
     # The verdict excuses results that only the destroyed disk has, so there should be few.
     processes.poll(lambda: not has_backlog(site), 3 * site.lease, interval=0.2)
     dead = chance.choice(site.hosts)
