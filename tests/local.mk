@@ -30,7 +30,10 @@ TESTS += $(FULL_TESTS)
 endif
 .PHONY: check-full
 check-full: all
-	$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(FULL_TESTS) $(TESTS)'
+	$(MAKE) $(AM_MAKEFLAGS) -j1 check TESTS='$(SERIAL_TESTS)'; rc=$$?; \
+	$(MAKE) $(AM_MAKEFLAGS) check TESTS="$$(printf '%s\n' $(FULL_TESTS) \
+	    $(TESTS) | grep -vxF "$$(printf '%s\n' $(SERIAL_TESTS))" | \
+	    xargs)" && exit $$rc
 
 # What runs in a build with sanitizers.  Reports go to files, and any report is a
 # failure: payonce survives a worker's crash, so the test alone might pass.
