@@ -37,8 +37,6 @@ def parse(parser):
         sys.exit(77)
     desk.copy_of(options.build)
     sys.stdout.reconfigure(line_buffering=True)
-    # A background job ignores SIGINT, and the commands would inherit that.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     return options
 

@@ -21,6 +21,10 @@ Process = collections.namedtuple("Process", "pid session started state title")
 # The parent-death signal is sent when the parent thread ends, so one thread starts all programs.
 _parent = concurrent.futures.ThreadPoolExecutor(1)
 
+# A background job ignores SIGINT, and the programs that it starts would inherit that.
+if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+
 
 def start(*words, user=USER, death="KILL", **options):
     """By default the program leads a session of its own.  It gets `death` when this process ends."""
