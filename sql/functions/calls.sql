@@ -150,6 +150,21 @@ BEGIN
 	    set_config('synchronous_commit', NULL, true);
 END $$;
 
+-- cancel_abandoned() may have canceled the task since the caller looked it up.
+-- The gateway is then told to call again, which orders a new task.
+CREATE OR REPLACE FUNCTION payonce.call_attach_or_retry(p_gateway int,
+    p_call bigint, p_task bigint) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	PERFORM payonce.call_attach(p_gateway, p_call, p_task);
+	IF EXISTS (SELECT FROM payonce.generation_task t WHERE t.id = p_task
+	    AND t.status = 'CANCELED' AND t.reason = 'caller_left') THEN
+		RAISE lock_not_available;
+	END IF;
+END $$;
+
 -- Attaches a caller to an undelivered response, or orders a task.
 -- p_fingerprint, p_identity: see is_same_call().
 -- p_key: the caller's Idempotency-Key, which then alone decides.
@@ -235,7 +250,7 @@ BEGIN
 	IF is_old THEN
 		call_id := v_old.id;
 		task_id := v_old.task_id;
-		PERFORM payonce.call_attach(p_gateway, call_id, task_id);
+		PERFORM payonce.call_attach_or_retry(p_gateway, call_id, task_id);
 		PERFORM payonce.drop_parts(p_token);
 	END IF;
 	IF is_old OR p_input IS NULL THEN

@@ -409,7 +409,7 @@ BEGIN
 	is_old := FOUND;
 	IF is_old THEN
 		is_local := payonce.call_host(p_host, p_kind) <> '';
-		PERFORM payonce.call_attach(p_gateway, call_id, task_id);
+		PERFORM payonce.call_attach_or_retry(p_gateway, call_id, task_id);
 	ELSE
 		SELECT u.status, u.response INTO status, response
 		  FROM payonce.run_upload u

@@ -271,14 +271,39 @@ class Exact(TestCase):
         self.assertEqual(v.receive(waiting).status, 200)
         self.assertEqual(seen[-1].path, "/q/responses/resp_r/input_items?limit=1")
 
-    def test_call_is_not_bought_if_its_caller_leaves_while_it_is_detached(self):
-        v.sql("""CREATE TABLE public.gate ();
+    def stall(self, event):
+        """Blocks the statements that cause this trigger event until public.gate has a row."""
+        v.sql(f"""CREATE TABLE public.gate ();
             CREATE FUNCTION public.stall() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
             BEGIN WHILE NOT EXISTS (SELECT FROM public.gate) LOOP PERFORM pg_sleep(0.01); END LOOP;
                 RETURN NULL; END $$;
-            CREATE TRIGGER stall AFTER UPDATE OF is_detached ON payonce.call
-                FOR EACH ROW EXECUTE FUNCTION public.stall()""")
-        self.addCleanup(v.sql, "DROP FUNCTION public.stall CASCADE")
+            CREATE TRIGGER stall AFTER {event} EXECUTE FUNCTION public.stall()""")
+        self.addCleanup(v.sql, "DROP FUNCTION public.stall CASCADE; DROP TABLE public.gate")
+        self.addCleanup(v.sql, "INSERT INTO public.gate DEFAULT VALUES")
+
+    def test_retry_is_served_although_its_original_is_being_canceled(self):
+        self.stall("INSERT ON payonce.task_event FOR EACH ROW WHEN (NEW.reason = 'caller_left')")
+        reply = 200, JSON, {"id": "resp_c", "status": "completed", "output": []}
+        seen = v.script(lambda _: self.go.wait() and reply)
+        self.addCleanup(gateway.send("/q/responses", self.body).close)
+        v.wait(lambda: seen)
+        request = "/q/responses", self.body | {"input": "second"}
+        leaving = gateway.send(*request)
+        task = v.wait(lambda: v.sql("""SELECT id FROM payonce.generation_task
+            WHERE kind = 'queue' AND input->>'input' = 'second'"""))
+        leaving.close()
+        v.wait(lambda: v.sql(f"SELECT 1 FROM payonce.call WHERE task_id = {task} AND gateway IS NULL"))
+        self.go.set()
+        v.wait(lambda: v.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
+        retry = gateway.send(*request)
+        v.wait(lambda: v.sql("""SELECT 1 FROM pg_stat_activity
+            WHERE wait_event_type = 'Lock' AND query LIKE '%call_admit%'"""))
+        v.sql("INSERT INTO public.gate DEFAULT VALUES")
+        r = v.receive(retry)
+        self.assertEqual((r.status, r.headers["x-payonce-attached"], len(seen)), (200, "no", 2))
+
+    def test_call_is_not_bought_if_its_caller_leaves_while_it_is_detached(self):
+        self.stall("UPDATE OF is_detached ON payonce.call FOR EACH ROW")
         reply = 200, JSON, {"id": "resp_w", "status": "completed", "output": []}
         seen = v.script(lambda _: self.go.wait() and reply)
         self.addCleanup(gateway.send("/q/responses", self.body).close)

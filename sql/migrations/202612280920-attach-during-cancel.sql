@@ -1,0 +1,1 @@
+-- Only functions change: a retry does not attach to a call that was just canceled.
