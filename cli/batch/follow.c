@@ -97,6 +97,12 @@ print_json(struct batch *b, const struct progress *p)
 	(void)puts("}");
 }
 
+static bool
+is_collected(const struct batch *b)
+{
+	return b->succeeded + b->unusable + b->purged == b->members;
+}
+
 /* Counting a large batch takes long, so it is done less often. */
 static int
 watch(struct batch *b, struct collector *c, size_t *lines,
@@ -113,8 +119,7 @@ watch(struct batch *b, struct collector *c, size_t *lines,
 
 		if (collect_rows(c, is_due, &is_idle) != 0)
 			return EXIT_CODE_FAILED;
-		if (wait_is_interrupted() ||
-		    b->succeeded + b->unusable + b->purged == b->members)
+		if (wait_is_interrupted() || is_collected(b))
 			return 0;
 		if (!is_due && !is_idle)
 			continue;
@@ -145,6 +150,23 @@ watch(struct batch *b, struct collector *c, size_t *lines,
 	}
 }
 
+/*
+ * Writes the listings for the last time, and counts the rows.  A row that ends
+ * meanwhile may be missing from them, so it is reported as not finished.
+ */
+static int
+finish(struct batch *b, struct collector *c, struct progress *p)
+{
+	struct progress	 before = { .open = 0 };
+
+	if ((!is_collected(b) && progress_read(b->cli, b->job, &before) != 0) ||
+	    collect_finish(c) != 0 || progress_read(b->cli, b->job, p) != 0)
+		return EXIT_CODE_FAILED;
+	if (!is_collected(b) && p->open < before.open)
+		*p = before;
+	return 0;
+}
+
 int
 follow_batch(struct batch *b)
 {
@@ -158,7 +180,7 @@ follow_batch(struct batch *b)
 	if (collect_open(b, &c) != 0 ||
 	    watch(b, c, &lines, &held) != 0 ||
 	    (b->real != NULL && instance_hold(cli, b->real->guest) != 0) ||
-	    collect_finish(c) != 0 || progress_read(cli, b->job, &p) != 0)
+	    finish(b, c, &p) != 0)
 		goto out;
 	/* The batch's own hold has replaced the one that stopped it. */
 	if (held.obstacle[0] != '\0')

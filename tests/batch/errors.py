@@ -1,8 +1,10 @@
 """A request that keeps failing is shown by every command, and a lasting refusal ends a batch."""
 import base64
 import collections
+import fcntl
 import json
 import os
+import pathlib
 import pty
 import re
 import shutil
@@ -112,6 +114,29 @@ class Service(Case):
     def await_failures(self, count):
         first = self.rig.failures
         processes.wait(lambda: self.rig.failures >= first + count, "more failures")
+
+    def test_a_row_that_ends_during_an_interrupt_is_not_reported_as_saved(self):
+        rig = self.rig
+        rig.fault = "/status$", 500, {"message": "Not now"}
+        process, output = self.follow(*CLIP)
+        output.wait("Not now")
+        # The command locks its directory after it has read the rows for the last time.
+        directory = os.open(rig.dir / "out", os.O_RDONLY)
+        self.addCleanup(os.close, directory)
+        fcntl.flock(directory, fcntl.LOCK_EX)
+        process.terminate()
+        processes.wait(lambda: re.search(f"-> FLOCK .* {process.pid} ", pathlib.Path("/proc/locks").read_text()),
+                       "the command to wait for its directory")
+        rig.fault = None
+        processes.wait(lambda: self.column("status") == "SUCCEEDED", "the result")
+        fcntl.flock(directory, fcntl.LOCK_UN)
+        self.assertEqual(process.wait(), 1)
+        output.thread.join()
+        self.assertIn("1 row is not finished", output.text)
+        self.assertNotIn("1 of 1 done", output.text)
+        for _ in range(2):
+            self.assertIn("1 of 1 done", rig.run(*CLIP))
+        self.assertEqual((len(rig.bought), len(list(rig.dir.glob("out/*.png")))), (1, 1))
 
     def test_every_command_shows_it_until_it_ends(self):
         rig, want = self.rig, "poll: http 500: Trouble with req_"
@@ -234,7 +259,6 @@ class RealMoney(Case):
         self.rig.fault = "GET /files/", 503, {"message": "Not now"}
         process, output = self.follow("run", "r", "--real-money", "--", "/usr/bin/python3", "-c", """if True:
             import os, signal, urllib.request
-            signal.signal(signal.SIGINT, signal.SIG_DFL)  # a background job inherits it as ignored
             urllib.request.urlopen(urllib.request.Request(os.environ["PAYONCE_RUN_URL"] + "/fal/a/b", b"{}", {
                 "Authorization": "Key " + os.environ["PAYONCE_KEY"], "Content-Type": "application/json"}))
             signal.pause()""")
