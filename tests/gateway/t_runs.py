@@ -247,7 +247,7 @@ class Runs(TestCase):
         self.assertEqual((streams[0], len(self.charges)), (streams[1], 1))
         self.assertIn(b"[DONE]", streams[1])
 
-    def sample(self, attempt, words, headers=()):
+    def sample(self, attempt, words, headers=(), is_slow=False):
         """Reads a stream up to its stop reason, and closes it."""
         body = {"model": "gpt-4o-mini", "stream": True, "messages": [f"{self.tag} {words}"]}
         prefix = f"/run/{self.tag}/{attempt}" if attempt else ""
@@ -255,16 +255,26 @@ class Runs(TestCase):
             reply, text = connection.getresponse(), b""
             while reply.status == 200 and b'"stop"' not in text:
                 text += reply.read1()
+            if is_slow:
+                processes.wait(lambda: site.db.ask(
+                    "SELECT FROM payonce.generation_task WHERE id = %s AND finished_at IS NOT NULL",
+                    int(reply.headers["x-payonce-task"])), "the end of the stream")
             reply.close()
         return re.findall(rb"gen\d+x", text)[:1]
 
     def test_samples_stay_apart_if_the_caller_stops_at_the_stop_reason(self):
-        # With the longer gap the stop reason is sent before the stream ends.
-        for attempt, (gap, count) in itertools.product((None, "a"), ((0.01, 20), (0.4, 3))):
-            samples = [self.sample(attempt, f"gap={gap}")[0] for _ in range(count)]
+        # If the stream stalls, its stop reason is sent without the end.
+        for attempt, (words, count) in itertools.product((None, "a"), (("gap=0.01", 20), ("stalls", 2))):
+            till.gate.clear()
+            samples = [self.sample(attempt, words)[0] for _ in range(count)]
             self.assertEqual(len(set(samples)), count)
-            self.assertEqual(self.sample(attempt, f"gap={gap}", RETRY), samples[-1:])
-        self.assertEqual(len(self.charges), 46)
+            self.assertEqual(self.sample(attempt, words, RETRY), samples[-1:])
+            till.gate.set()
+        self.assertEqual(len(self.charges), 44)
+
+    def test_samples_stay_apart_if_a_slow_stream_ends_before_the_caller_closes_it(self):
+        samples = [self.sample(None, "gap=0.2", is_slow=True)[0] for _ in range(2)]
+        self.assertEqual((len(set(samples)), len(self.charges)), (2, 2))
 
     def stalled(self, attempt):
         """A stream that has been read up to its stop reason, and its request."""

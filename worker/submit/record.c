@@ -25,7 +25,7 @@
 enum {
 	EVENT_MAX = 64 << 20,
 	INLINE_MAX = 384 << 10,	/* a longer stream is stored as a file */
-	HOLD_MS = 250
+	HOLD_MS = 2000		/* see record_piece() */
 };
 
 enum shape { SHAPE_WHOLE, SHAPE_BYTES, SHAPE_SSE, SHAPE_ARRAY };
@@ -287,7 +287,8 @@ keep_visible(struct submit *s, const void *data, size_t len)
 /*
  * A program may close its connection at the stop reason.  If more bytes arrive
  * just then, its kernel resets the connection, and the gateway cannot tell what
- * was read.  So the stop reason waits a moment for the end of the response.
+ * was read.  So the stop reason is held until the end of the response, or for
+ * HOLD_MS.  A caller that leaves meanwhile attaches again, which costs nothing.
  */
 void
 record_piece(void *arg, const void *data, size_t len)
