@@ -39,6 +39,7 @@ v.configure(
     v.kind("two", "mistral", "/two", "", "models = {'mistral-*'}").replace("= openai", "= fal"),
     v.kind("pred", "replicate", "/r", "", "concurrency = 1"),
     v.kind("queue", "openai", "/q", "", "concurrency = 1"),
+    v.kind("single", "openai", "/s", "", "concurrency = 1"),
 )
 gateway = v.Gateway()
 
@@ -285,12 +286,12 @@ class Exact(TestCase):
         self.stall("INSERT ON payonce.task_event FOR EACH ROW WHEN (NEW.reason = 'caller_left')")
         reply = 200, JSON, {"id": "resp_c", "status": "completed", "output": []}
         seen = v.script(lambda _: self.go.wait() and reply)
-        self.addCleanup(gateway.send("/q/responses", self.body).close)
+        self.addCleanup(gateway.send("/s/responses", self.body).close)
         v.wait(lambda: seen)
-        request = "/q/responses", self.body | {"input": "second"}
+        request = "/s/responses", self.body | {"input": "second"}
         leaving = gateway.send(*request)
         task = v.wait(lambda: v.sql("""SELECT id FROM payonce.generation_task
-            WHERE kind = 'queue' AND input->>'input' = 'second'"""))
+            WHERE kind = 'single' AND input->>'input' = 'second'"""))
         leaving.close()
         v.wait(lambda: v.sql(f"SELECT 1 FROM payonce.call WHERE task_id = {task} AND gateway IS NULL"))
         self.go.set()
