@@ -131,18 +131,18 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	v_key	text := payonce.run_key(p_run, p_print, p_n);
-	v_task	bigint := payonce.run_find_or_release(v_key);
 BEGIN
-	IF v_task IS NULL THEN
-		RETURN EXISTS (SELECT FROM payonce.run_upload u
-		    WHERE u.key = v_key AND payonce.run_upload_holds(u));
-	END IF;
-	-- A caller gets a refusal a moment before the row does.
+	-- A caller gets a refusal a moment before the row does.  The task can fail
+	-- between two statements, so this check must precede the release of its key.
 	IF EXISTS (SELECT FROM payonce.generation_task t
-		WHERE t.id = v_task AND (t.status = 'RUNNING') IS TRUE)
+		WHERE t.dedupe_key = v_key AND (t.status = 'RUNNING') IS TRUE)
 	    AND EXISTS (SELECT FROM payonce.run_call c WHERE c.job_id = p_job
 		AND c.print = p_print AND c.n = p_n AND c.got_error) THEN
 		RAISE lock_not_available;
+	END IF;
+	IF payonce.run_find_or_release(v_key) IS NULL THEN
+		RETURN EXISTS (SELECT FROM payonce.run_upload u
+		    WHERE u.key = v_key AND payonce.run_upload_holds(u));
 	END IF;
 	RETURN true;
 END $$;

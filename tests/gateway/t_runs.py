@@ -17,7 +17,7 @@ import unittest
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
-from harness import processes  # noqa: E402
+from harness import postgres, processes  # noqa: E402
 from harness.installation import CONCURRENCY, temporary  # noqa: E402
 from harness.till import Till  # noqa: E402
 from harness.web import Response  # noqa: E402
@@ -372,6 +372,23 @@ class Runs(TestCase):
         till.errors[self.tag] += errors
         self.assertEqual([self.status(attempt) for attempt in "aab"], [429, 400, 418])
         self.assertEqual([self.ask("a"), self.ask("b"), self.ask("c")], self.charges * 3)
+
+    def test_a_task_that_ends_unpaid_during_the_look_up_is_not_replayed(self):
+        task = site.db.execute("SELECT payonce.enqueue('chat', '{}', run_at => now() + interval '1 day')")
+        site.db.execute("UPDATE payonce.generation_task SET dedupe_key = payonce.run_key(%s, 'p', 1) "
+                        "WHERE id = %s", self.tag, int(task))
+        # This cancels the task once the look-up has begun and waits for the table.
+        ending = pool.submit(postgres.Session(site.db.conninfo).execute, f"""DO $$ BEGIN
+            LOCK payonce.run_call;
+            WHILE NOT EXISTS (SELECT FROM pg_locks w JOIN pg_locks mine USING (pid)
+                WHERE NOT w.granted AND mine.locktype = 'advisory' AND mine.objid = 4711) LOOP
+                PERFORM pg_sleep(0.01);
+            END LOOP;
+            PERFORM payonce.cancel({task}); END $$""")
+        processes.wait(lambda: site.db.ask("SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "the lock")
+        rows = site.db.ask("SELECT payonce.run_has(0, %s, 'p', 1) FROM pg_advisory_xact_lock(4711)", self.tag)
+        ending.result()
+        self.assertEqual(rows, [{"run_has": False}])
 
     def test_a_paid_call_is_found_behind_a_refusal(self):
         self.ask("a"), self.ask("a")

@@ -1,0 +1,1 @@
+-- Only functions change: a run does not replay a refusal that is just being recorded.
