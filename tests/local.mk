@@ -9,7 +9,6 @@ include tests/audit/local.mk
 include tests/upgrade/local.mk
 include tests/integration/local.mk
 include tests/batch/local.mk
-include tests/unit/local.mk
 include tests/countdown/local.mk
 include tests/provider/local.mk
 include tests/fuzz/local.mk
@@ -18,6 +17,7 @@ include tests/runs/local.mk
 include tests/instance/local.mk
 include tests/replay/local.mk
 include tests/money/local.mk
+include tests/unit/local.mk
 include tests/deploy/local.mk
 include tests/bench/local.mk
 include tests/compare/local.mk

@@ -6,7 +6,6 @@ life_programs = \
 sql_programs = \
 	tests/integration/sql/check_sql_barrier \
 	tests/integration/sql/check_sql_batch \
-	tests/integration/sql/check_sql_big \
 	tests/integration/sql/check_sql_claim \
 	tests/integration/sql/check_sql_deps \
 	tests/integration/sql/check_sql_edges \
@@ -19,11 +18,17 @@ sql_programs = \
 	tests/integration/sql/check_sql_receipts \
 	tests/integration/sql/check_sql_restore \
 	tests/integration/sql/check_sql_shared \
-	tests/integration/sql/check_sql_snapshot \
 	tests/integration/sql/check_sql_tick \
 	tests/integration/sql/check_sql_turns
 EXTRA_PROGRAMS += $(life_programs) $(sql_programs)
 TESTS += $(life_programs) $(sql_programs)
+
+# These fill large tables to check the plans of queries.
+plan_programs = \
+	tests/integration/sql/check_sql_big \
+	tests/integration/sql/check_sql_snapshot
+EXTRA_PROGRAMS += $(plan_programs)
+FULL_TESTS += $(plan_programs)
 
 full_programs = \
 	tests/integration/life/check_database \
