@@ -226,6 +226,13 @@ def requeued(name="kill-supervisor", host="north", seconds=1, began=41, ends="ma
     return history.fault(began, began + seconds, name, host, **facts)
 
 
+def unrenewed(began, ended, died=43.5, name="pause-database"):
+    """A short pause follows the fourth claim, at 40."""
+    return requeued(name, None, ended - began, began, ends=None).add(
+        died, "transition", id=1, kind="chat", parents=[], reason="max_requeues", host="north",
+        logged=died)
+
+
 def gathered(carrier, **facts):
     """A row fails with this carrier.  Task 101 is the one that the faults hit."""
     return requeued(way="half", task=101, kind="chat-vendor-batch", **facts).row(
@@ -397,6 +404,14 @@ CASES = [
     ("lost-order", requeued("pause-host")),
     ("", requeued("pause-database", None, seconds=5)),
     ("lost-order", requeued("pause-database", None)),
+    ("", unrenewed(41, 43)),
+    ("lost-order", unrenewed(41.8, 43)),
+    ("lost-order", unrenewed(41, 42.4)),
+    ("lost-order", unrenewed(41, 43, died=46)),
+    ("lost-order", unrenewed(41, 43, died=42)),
+    ("lost-order", unrenewed(41, 43, name="pause-backend")),
+    ("lost-order", unrenewed(41, 43).drop(event="fault", began=21)),
+    ("lost-order", unrenewed(41, 43).charge().row()),
     ("", requeued("kill-worker", target="chat submit task 1 connecting")),
     ("", requeued("kill-worker", target="chat submit idle")),
     ("lost-order", requeued("kill-worker", "south", target="chat submit idle")),

@@ -417,7 +417,19 @@ def threats(books, claim, until):
                         "pause-host", "destroy-host", host=claim["host"],
                         between=(claim["logged"] - GRACE, until))
     return [f for f in near if (f["lane"] != "worker" or re.search(holder, f["target"]))
-            and ("pause" not in f["name"] or f["at"] - f["began"] > books.lease / 2)]
+            and ("pause" not in f["name"] or f["at"] - f["began"] > books.lease / 2
+                 or blocks_first_renewal(books, f, claim, until))]
+
+
+def blocks_first_renewal(books, pause, claim, until):
+    """Whether a database pause kept a new claim from being renewed until its lease could end.
+
+    A host claims with as little as half a lease left, and its next renewal can be a third of a
+    lease away.  If the database is paused between these two times, the dead-man timer may fire.
+    """
+    claimed = claim["logged"]
+    return (pause["name"] == "pause-database" and pause["began"] < claimed + books.lease / 3
+            and claimed + books.lease / 2 < min(pause["at"], until) and until < pause["at"] + GRACE)
 
 
 def may_be_dropped(books, order, at):
