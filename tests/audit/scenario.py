@@ -4,7 +4,6 @@ import concurrent.futures
 import contextlib
 import json
 import random
-import re
 import shutil
 import threading
 import time
@@ -210,9 +209,7 @@ def is_finished(site, traffic, dead_id):
 
 def note_crashes(site):
     for log in site.top.glob("*.log"):
-        for line in re.findall(r".*(?:signal (?:4|6|7|8|11|31)\b|panic|Sanitizer"
-                               r"|call_admit_joint\(\) failed with).*",
-                               log.read_text(errors="replace")):
+        for line in processes.crashes(log):
             site.history.add("crash", host=log.stem, detail=line)
 
 

@@ -149,6 +149,10 @@ class Desk:
             output = server.communicate(AGE.format(days=days))[0]
             assert server.returncode == 0, output
 
+    def crashes(self):
+        """An instance restarts a program that has crashed, so the user may see nothing of it."""
+        return [line for state in self.states() for path in state.glob("**/log/*.log") for line in processes.crashes(path)]
+
     def logs(self):
         return "".join(f"--- {path}\n" + "".join(path.read_text(errors="replace").splitlines(True)[-30:])
                        for state in self.states() for path in sorted(state.glob("**/log/*.log")) if path.stem != "initdb")

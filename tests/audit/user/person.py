@@ -155,6 +155,8 @@ class User:
             pass
         except Exception:
             self.history.add("crash", detail=traceback.format_exc())
+        for line in self.desk.crashes():
+            self.history.add("crash", detail=line)
         self.vendor.recover()
         self.history.close()
         return judge.judge(self.history.events)

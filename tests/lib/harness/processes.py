@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import os
 import pwd
+import re
 import signal
 import socket
 import subprocess
@@ -142,6 +143,12 @@ def kill_family(sessions):
         send(process, signal.SIGKILL)
     wait(lambda: not any(map(is_alive, victims)), "killed processes to end")
     return victims
+
+
+def crashes(log):
+    """The lines of a log that report a crash or an internal error."""
+    signs = re.compile(r"signal (?:4|6|7|8|11|31)\b|panic|Sanitizer|call_admit_joint\(\) failed with")
+    return list(filter(signs.search, log.read_text(errors="replace").splitlines()))
 
 
 def poll(condition, seconds, interval=0.05):
