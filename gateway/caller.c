@@ -116,6 +116,7 @@ caller_watch(struct caller *c)
 	(void)bufferevent_enable(events_of(c), EV_READ);
 	evhttp_connection_set_timeout(c->connection, DAY_S);
 	evhttp_connection_set_closecb(c->connection, on_close, c);
+	c->is_watched = true;
 }
 
 bool
@@ -254,7 +255,8 @@ caller_probe(struct caller *c)
 {
 	struct pollfd	 p = { .events = POLLRDHUP };
 
-	if (c->connection == NULL)
+	/* Without on_close(), the caller would keep a freed request. */
+	if (c->connection == NULL || !c->is_watched)
 		return;
 	p.fd = bufferevent_getfd(events_of(c));
 	if (poll(&p, 1, 0) > 0)

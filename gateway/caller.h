@@ -38,6 +38,7 @@ struct caller {
 	struct mono		  quiet_at;
 	struct mono		  written_at;	/* of its latest bytes */
 	int			  status;	/* of the response */
+	bool			  is_watched;
 	bool			  is_last;	/* on its connection */
 	bool			  has_stop;	/* a stop reason was written */
 	char			  refusal[32];	/* the code of our own error */
@@ -68,7 +69,7 @@ void	caller_fail(struct caller *, int status, const char *code,
 void	caller_confirm(struct caller *);
 /* Ends CALLER_STOPPED; a retry shows that the response was not taken. */
 void	caller_settle(struct caller *, bool is_retried);
-/* Notices a disconnect that the event loop has not seen yet. */
+/* Notices a watched caller's disconnect before the event loop does. */
 void	caller_probe(struct caller *);
 void	caller_tick(struct caller *);
 

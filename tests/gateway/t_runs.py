@@ -493,6 +493,20 @@ class Runs(TestCase):
         self.assertIn("several clients", north.payonce("show", "--job", self.tag, check=False)[1])
         self.assertIn("no run", north.payonce("list", "--job", "nobody", check=False)[1])
 
+    def test_a_report_whose_caller_has_left_does_not_disturb_the_closing_one(self):
+        """When its command ends, payonce run kills the watcher, which may be polling."""
+        self.ask("a")
+        gateways = [p for p in north.processes() if "payonce-gateway" in p.title]
+        self.assertTrue(gateways)
+        for _ in range(20):
+            processes.freeze(gateways)
+            send(f"/run/{self.tag}/a?waiting").close()
+            closing = send(f"/run/{self.tag}/a?settled")
+            for process in gateways:
+                processes.send(process, signal.SIGCONT)
+            self.assertEqual(json.loads(receive(closing).body)["bought"], 1)
+        self.assertEqual(processes.crashes(site.top / "north.log"), [])
+
     def test_bad_names_are_refused(self):
         for prefix in ("/run//a", "/run/%00/a", "/run/%ff/a", "/run/a%0Ab/a", "/run/a",
                        f"/run/{'x' * 201}/a", "/run/a/"):
