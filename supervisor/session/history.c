@@ -338,8 +338,15 @@ history_on_receipts(struct super *super, bool is_ok, size_t nlocked)
 	}
 	if (s->state == SESSION_ENTERED) {
 		receipts_report_aside(super);
-		if (!super->history.is_told)
+		if (!super->history.is_told) {
 			history_report(super);
+			/*
+			 * A standby may lease tasks to us that we have finished
+			 * since, and their receipts make those leases look new.
+			 * So a renewal must end them before we claim.
+			 */
+			super->claims.has_lost = true;
+		}
 		session_set(super, super->history.is_told ? SESSION_READY :
 		    SESSION_CLAIMS);
 	}

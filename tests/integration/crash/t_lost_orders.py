@@ -143,6 +143,31 @@ def calls_in_flight_keep_their_answers():
     processes.wait(lambda: count("finished_at IS NULL") == 0, "the restored tasks")
 
 
+def leases_of_finished_tasks_end_before_the_next_claim():
+    """The standby has a task in flight that its host has finished since."""
+    south.signal()
+    south.supervisor.wait()
+    site.cluster.build_standby()
+    old, fresh = [order("sql", "image", words="takes=3")], order("sql", "chat")
+    placed = start(client("ann", north), old)
+    processes.wait(lambda: charges(old), "the request")
+    north.signal(signal.SIGSTOP)
+    site.cluster.cut_replication()
+    north.signal(signal.SIGCONT)
+    check(old, placed)
+    fail_over()
+    # With a key, or before the host has noticed the failover, it would wait at the barrier.
+    processes.wait(lambda: site.db.ask("SELECT FROM payonce.incarnation WHERE timeline = payonce.server_timeline()"),
+                   "the new history")
+    site.db.execute("SELECT payonce.enqueue('chat', %s)", fresh.input())
+    processes.wait(lambda: charges([fresh]), "the next claim")
+    assert site.db.ask("SELECT FROM payonce.task_event WHERE task_id = %s AND reason = 'lease_expired'",
+                       old[0].tasks[old[0].key])
+    south.start()
+    wait_for_barrier()
+    check(old, start(client("ann", north), old))
+
+
 def workers_that_still_connect_park_nothing():
     lag()
     site.vendor.round_trip = 4
@@ -242,6 +267,7 @@ def numbers_are_given_once():
 
 CASES = [nobody_buys_for_a_caller_who_left, receipts_restore_orders, repeats_wait_for_the_sender,
          purged_orders_stay_purged, calls_in_flight_keep_their_answers,
+         leases_of_finished_tasks_end_before_the_next_claim,
          workers_that_still_connect_park_nothing, a_crash_loses_no_admitted_call,
          numbers_are_given_once]
 
