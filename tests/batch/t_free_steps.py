@@ -362,6 +362,17 @@ class VendorBatches(Case):
                 paste(plain(out))
                 self.assert_answered()
 
+    def test_one_with_empty_results_parks_and_is_found_once_they_appear(self):
+        self.addCleanup(site.batches.reset)
+        site.batches.override = lambda _, url: (200, {}, "\n") if url.endswith("/results") else None
+        for out in self.park("claude", "lose"), self.batch("--retry-parked"):
+            self.assertIn("only its results can tell", " ".join(out.split()))
+            self.assertEqual(paid(out), [])
+        site.batches.reset()
+        for _ in range(2):
+            paste(plain(out))
+        self.assert_answered()
+
     def test_it_is_one_entry_with_the_sum_of_its_rows(self):
         self.park("chat", "drop")
         entries = [entry for entry in site.host.payonce("parked")[1].split("\n\n") if "chat" in entry]

@@ -3,6 +3,8 @@
  *
  * Each listed batch that has ended and is about as old may be ours.  The first
  * line of its results tells, since every row's id begins with the carrier's.
+ * If complete results lack such a line, nothing is proven and there is no end
+ * to wait for, so the task parks.
  */
 #include "worker/submit/submit.h"
 
@@ -63,6 +65,7 @@ on_results(struct http_call *c, void *arg)
 	struct submit	*s = arg;
 	const char	*id = buf_text(&s->candidates);
 	struct buf	 clean;
+	bool		*doubt = &s->has_unclear;
 
 	if (follow_redirect(s, c))
 		return;
@@ -70,13 +73,14 @@ on_results(struct http_call *c, void *arg)
 	if ((c->code != CURLE_OK && c->code != CURLE_WRITE_ERROR) ||
 	    c->status / 100 != 2 || failure_is_page(c)) {
 		s->tries++;
+		doubt = &s->has_open;
 		report_failure(s->w, &s->job, "look-up", c, NULL);
 	}
 	http_call_done(c);
 	buf_init(&clean, LINE_BYTES);
 	if (jtext_clean(buf_text(&s->first_line), buf_left(&s->first_line),
 	    &clean) != 0)
-		s->has_open = true;
+		*doubt = true;
 	else if (carrier_row_of(s->w->provider, s->job.own_id,
 	    jtext_of(&clean)) > 0 &&
 	    (s->verdict.request_id = mem_strdup(id)) == NULL)
@@ -104,8 +108,8 @@ try_next(struct submit *s)
 	if (buf_left(&s->candidates) == 0 && s->tries == 0)
 		report_success(s->w, &s->job, "look-up");
 	if (buf_left(&s->candidates) == 0)
-		s->job.finding = s->has_open ? "pending_match" :
-		    s->pages.pages > 0 ? "absent" : NULL;
+		s->job.finding = s->has_open || s->has_unclear ?
+		    "pending_match" : s->pages.pages > 0 ? "absent" : NULL;
 	if (s->verdict.request_id != NULL)
 		report_submitted(s->w, &s->job, &s->verdict);
 	else if (buf_left(&s->candidates) == 0)
@@ -131,7 +135,7 @@ submit_identify(struct submit *s)
 	if (s->pages.pages == 0) {
 		buf_done(&s->candidates);
 		buf_init(&s->candidates, LIM_JSON);
-		s->has_open = false;
+		s->has_open = s->has_unclear = false;
 	}
 	job_context(&s->job, s->w, &ctx);
 	if (rc == 0)

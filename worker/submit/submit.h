@@ -85,6 +85,7 @@ struct submit {
 	struct buf		 first_line;	/* of one's results */
 	unsigned int		 redirects;	/* of that download */
 	bool			 has_open;	/* another may yet be ours */
+	bool			 has_unclear;	/* one's results do not tell */
 	struct load		 load;
 	struct http_call	 removal;	/* load.c; outlives its task */
 	struct poll_verdict	 final;		/* sync: result and artifacts */
