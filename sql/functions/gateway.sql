@@ -204,6 +204,7 @@ AS $$
 DECLARE
 	v_task		bigint;
 	v_blocked	bigint[];
+	v_dropped	constant text := 'not sent: its kind was held, or a budget was spent';
 BEGIN
 	IF p_task IS NOT NULL THEN
 		p_calls := ARRAY(SELECT c.id FROM payonce.call c
@@ -217,6 +218,10 @@ BEGIN
 	    CASE WHEN t.purged_at IS NOT NULL THEN 'purged'
 		-- The gateway explains a parked task by its cause.
 		WHEN t.status = 'OUTCOME_UNKNOWN' THEN payonce.parked_cause(t)
+		-- An earlier poll has canceled it, but the caller still waits, so
+		-- that poll's result was lost.  This reason makes the caller retry.
+		WHEN t.status = 'CANCELED' AND t.detail = v_dropped
+		    AND p_all AND p_task IS NULL THEN 'caller_left'
 		ELSE coalesce(h.reason, t.reason) END,
 	    coalesce(h.detail, t.detail),
 	    coalesce(t.result->'output', CASE t.status WHEN 'SUCCEEDED'
@@ -263,7 +268,8 @@ BEGIN
 		   AND NOT payonce.outlasts_hold(c, t.kind)
 	LOOP
 		IF payonce.cancel(v_task) = 'canceled' THEN
-			UPDATE payonce.generation_task t SET dedupe_key = NULL
+			UPDATE payonce.generation_task t
+			   SET dedupe_key = NULL, detail = v_dropped
 			 WHERE t.id = v_task;
 		END IF;
 	END LOOP;

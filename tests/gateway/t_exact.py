@@ -303,6 +303,25 @@ class Exact(TestCase):
         r = v.receive(retry)
         self.assertEqual((r.status, r.headers["x-payonce-attached"], len(seen)), (200, "no", 2))
 
+    def test_caller_retries_if_the_poll_that_canceled_its_held_call_is_lost(self):
+        reply = 200, JSON, {"id": "resp_h", "status": "completed", "output": []}
+        seen = v.script(lambda _: self.go.wait() and reply)
+        first = gateway.send("/s/responses", self.body)
+        v.wait(lambda: seen)
+        for name, headers in ("keyless", {}), ("keyed", {"Idempotency-Key": "held"}):
+            request = "/s/responses", self.body | {"input": name}, headers
+            waiting = gateway.send(*request)
+            task = v.wait(lambda name=name: v.sql(f"""SELECT id FROM payonce.generation_task
+                WHERE kind = 'single' AND input->>'input' = '{name}'"""))
+            v.sql(f"""BEGIN; SELECT FROM payonce.generation_task WHERE id = {task} FOR NO KEY UPDATE;
+                SELECT payonce.hold('single', 'me', 'why');
+                SELECT FROM payonce.call_answers(ARRAY(SELECT id FROM payonce.call WHERE task_id = {task}));
+                SELECT payonce.release_kind('single', 'me'); COMMIT""")
+            r = v.receive(waiting)
+            self.assertEqual((r.status, r.headers["x-should-retry"]), (503, "true"), r.body)
+        self.go.set()
+        self.assertEqual((v.receive(first).status, gateway.call(*request).status, len(seen)), (200, 200, 2))
+
     def test_call_is_not_bought_if_its_caller_leaves_while_it_is_detached(self):
         self.stall("UPDATE OF is_detached ON payonce.call FOR EACH ROW")
         reply = 200, JSON, {"id": "resp_w", "status": "completed", "output": []}

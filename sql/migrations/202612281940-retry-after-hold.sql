@@ -1,0 +1,1 @@
+-- Only functions change: a caller retries if the refusal of its held call was lost.
