@@ -1,5 +1,6 @@
 # tests/batch: payonce batch, retry and their pages, against a local vendor
-TESTS += tests/batch/t_batch.sh tests/batch/t_text.sh
+TESTS += tests/batch/t_batch.sh
+FULL_TESTS += tests/batch/t_text.sh
 FULL_TESTS += tests/batch/t_shop.sh tests/batch/t_outside.sh \
 	tests/batch/t_workbook.sh tests/batch/t_schemas.sh tests/batch/t_upgrade.sh
 FULL_TESTS += tests/batch/t_free_steps.py
