@@ -104,7 +104,7 @@ BEGIN
 	RETURN payonce.lock_job(p_key);
 END $$;
 
--- Gives a lost order's evidence to t, which has its key; false if t is another
+-- Gives a lost order's evidence to t, which repeats it; false if t is another
 -- order or may have been sent itself.
 CREATE OR REPLACE FUNCTION payonce.adopt_order(t payonce.generation_task,
     o jsonb) RETURNS boolean
@@ -190,6 +190,27 @@ BEGIN
 	RETURN true;
 END $$;
 
+-- Locks the oldest queued repeat of a lost call without a key whose caller has
+-- the task number.  That caller only polls, so it cannot be told to retry.
+CREATE OR REPLACE FUNCTION payonce.lock_detached_retry(o jsonb,
+    OUT retry payonce.generation_task)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v	payonce.incarnation;
+BEGIN
+	SELECT i.* INTO v FROM payonce.incarnation i ORDER BY i.n DESC LIMIT 1;
+	SELECT t.* INTO retry
+	  FROM payonce.generation_task t JOIN payonce.call c ON c.task_id = t.id
+	 WHERE c.task_id > v.max_task_id AND c.made_at > v.noted_at AND c.is_detached
+	   AND c.client = o #>> '{call,client}'
+	   AND t.status = 'PENDING' AND t.dedupe_key IS NULL AND t.input <> '{}'
+	   AND payonce.is_same_call(c, o #>> '{call,fingerprint}',
+		o #>> '{call,identity}', o->>'kind')
+	 ORDER BY c.task_id LIMIT 1 FOR UPDATE OF t;
+END $$;
+
 -- Finds or creates the row for a lost order.  apply_receipts() then marks it.
 CREATE OR REPLACE FUNCTION payonce.restore_order(p_host text, p_id bigint,
     p_created_us bigint, o jsonb) RETURNS void
@@ -210,6 +231,12 @@ BEGIN
 		v_key := regexp_replace(v_key, '[0-9]+', v_job::text);
 	ELSIF o ? 'call' AND payonce.run_of(v_key) IS NOT NULL THEN
 		v_job := payonce.restore_job(v_job, payonce.run_of(v_key));
+	ELSIF o #>> '{call,mode}' = 'W' AND v_key IS NULL THEN
+		-- Its caller was never given its task number, so that may change.
+		v_holder := payonce.lock_detached_retry(o);
+		IF payonce.adopt_order(v_holder, o) THEN
+			v_task := v_holder.id;
+		END IF;
 	END IF;
 	WHILE v_task IS NULL LOOP
 		SELECT * INTO v_holder FROM payonce.generation_task t
@@ -234,6 +261,7 @@ BEGIN
 	-- After a lease the gateways admit calls again, and so a retry of this one.
 	FOR v_retry IN SELECT c.task_id FROM payonce.call c
 	    WHERE NOT o ? 'key' AND NOT c.is_answered AND c.task_id <> v_task
+	      AND v_task IS DISTINCT FROM v_holder.id
 	      AND (c.fingerprint = o #>> '{call,fingerprint}'
 		OR c.identity = o #>> '{call,identity}')
 	      AND payonce.is_same_call(c, o #>> '{call,fingerprint}',

@@ -111,6 +111,31 @@ def repeats_wait_for_the_sender():
     check(orders, repeats)
 
 
+def a_retry_that_has_its_number_gets_the_lost_order():
+    """The sender stays away until a retry without a key is queued and is being polled."""
+    orders = [order("polled", "picture", keyed=False)]
+    south.signal()
+    south.supervisor.wait()
+    lag()
+    check(orders, start(client("ann", north), orders))
+    north.kill()
+    fail_over()
+    site.vendor.is_down, orders[0].prediction = True, None
+    south.start()
+    south.wait_until_ready()
+    retries = start(client("ann", south), orders)
+    processes.wait(lambda: orders[0].prediction, "the task number")
+    retry = f"id = {int(orders[0].prediction)}"
+    assert count(retry) == 1
+    processes.wait(lambda: site.db.execute(f"""UPDATE payonce.generation_task SET due = false,
+        run_at = now() + interval '1 hour' WHERE {retry} AND status = 'PENDING' RETURNING id"""), "the queue")
+    site.vendor.is_down = False
+    north.start()
+    wait_for_barrier()
+    site.db.execute(f"UPDATE payonce.generation_task SET run_at = now() WHERE {retry} AND status = 'PENDING'")
+    check(orders, retries)
+
+
 def purged_orders_stay_purged():
     deleted, erased = order("sql", "chat"), order("plain", "image")
     check([deleted], start(client("ann", north), [deleted]))
@@ -267,7 +292,7 @@ def numbers_are_given_once():
 
 CASES = [nobody_buys_for_a_caller_who_left, receipts_restore_orders, repeats_wait_for_the_sender,
          purged_orders_stay_purged, calls_in_flight_keep_their_answers,
-         leases_of_finished_tasks_end_before_the_next_claim,
+         leases_of_finished_tasks_end_before_the_next_claim, a_retry_that_has_its_number_gets_the_lost_order,
          workers_that_still_connect_park_nothing, a_crash_loses_no_admitted_call,
          numbers_are_given_once]
 

@@ -283,6 +283,25 @@ START_TEST(a_late_restore_replaces_one_unsent_retry)
 }
 END_TEST
 
+START_TEST(a_late_restore_serves_one_retry_that_has_its_number)
+{
+	PGconn	*db = pgtest_new_db();
+
+	expect(open_without_key(db, 1, "first"), "1f");
+	lose(db);
+	pgtest_exec(db, FAILOVER "; UPDATE payonce.incarnation "
+	    "SET lifted_at = now()");
+	expect(open_without_key(db, 2, "retry"), "2f");
+	expect(open_without_key(db, 2, "sample"), "3f");
+	pgtest_exec(db, "UPDATE payonce.call SET is_detached = true, "
+	    "is_answered = true");
+	expect(open_without_key(db, 2, "waiting"), "4f");
+	expect(replay(db, "sent"), "forgotten,2");
+	expect(rows(db), "2 RUNNING 1;3 PENDING 1;4 PENDING 1");
+	PQfinish(db);
+}
+END_TEST
+
 /* With this reason the gateway tells a caller who has attached to retry. */
 START_TEST(a_call_that_passed_its_key_on_is_retried)
 {
@@ -353,6 +372,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, a_hold_cancels_no_call_that_a_host_is_claiming);
 	tcase_add_test(tc, a_retry_during_the_restore_attaches);
 	tcase_add_loop_test(tc, a_late_restore_replaces_one_unsent_retry, 0, 2);
+	tcase_add_test(tc, a_late_restore_serves_one_retry_that_has_its_number);
 	tcase_add_test(tc, a_call_that_passed_its_key_on_is_retried);
 	tcase_add_test(tc, a_retry_prefers_the_restored_call_to_an_unsent_one);
 	tcase_add_test(tc,

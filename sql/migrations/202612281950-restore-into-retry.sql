@@ -1,0 +1,1 @@
+-- Only functions change: a queued retry that has its number gets the evidence of its lost original.
