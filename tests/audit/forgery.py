@@ -41,7 +41,9 @@ def room(books: verdict.Books, tag: str, at: float) -> int:
     """The samples that a caller has asked for and that were never billed."""
     if books.orders[tag]["way"] != "samples" or not (charges := books.of("charge", tag)):
         return 0
-    return max(0, books.samples_wanted(tag, at) - len(charges))
+    # If unknown { } bought a lost sample again, two charges stand for one sample.
+    rebought = sum(other == tag for other, *_ in books.second_charges("decision"))
+    return max(0, books.samples_wanted(tag, at) - len(charges) + rebought)
 
 
 def offenders(books: verdict.Books) -> collections.Counter[str]:

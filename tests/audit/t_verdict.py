@@ -503,6 +503,12 @@ class Verdict(unittest.TestCase):
         for name, count in counts.items():
             self.assertGreaterEqual(count["caught"], forgery.SHARE * count["made"], name)
 
+    def test_a_sample_that_was_bought_again_counts_once(self):
+        history = Forged().order(way="samples", key=None, kind="claude").call(10, 32).row()
+        history.charge(content="lost").add(11, "dropped", tag="tag1").add(30, "decision", task=1)
+        history.charge(31).call(33, 34, state="left")
+        self.assertEqual(forgery.rates(ordered(history))["samples"], [1, 1])
+
     def test_a_blind_verdict_is_reported(self):
         with unittest.mock.patch.dict(verdict.CHECKS, {"paid-twice-after-loss": lambda _: []}):
             self.assertEqual(forgery.findings(ordered(bought().failover())), [
