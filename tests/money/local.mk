@@ -1,5 +1,5 @@
 # tests/money: see doc/COSTS.md
-TESTS += tests/money/t_money.sh
+FULL_TESTS += tests/money/t_money.sh
 FULL_TESTS += tests/money/t_recorded.sh tests/money/t_sdk.sh
 EXTRA_PROGRAMS += tests/money/list_costs
 # With two targets, this adds to automake's rule instead of replacing it.
