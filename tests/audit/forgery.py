@@ -38,9 +38,13 @@ def is_forbidden(books: verdict.Books, tag: str) -> bool:
 
 
 def room(books: verdict.Books, tag: str, at: float) -> int:
-    """The samples that a caller has asked for and that were never billed."""
-    if books.orders[tag]["way"] != "samples" or not (charges := books.of("charge", tag)):
+    """The charges that a caller or unknown { } has asked for, and that were never made."""
+    if not (charges := books.of("charge", tag)):
         return 0
+    if books.orders[tag]["way"] != "samples":
+        # A requeued step may still be waiting for its parent.
+        return int(len(books.of("decision", tag)) >= len(charges)
+                   and any(row["is_open"] for row in books.rows[tag]))
     # If unknown { } bought a lost sample again, two charges stand for one sample.
     rebought = sum(other == tag for other, *_ in books.second_charges("decision"))
     return max(0, books.samples_wanted(tag, at) - len(charges) + rebought)

@@ -506,8 +506,13 @@ class Verdict(unittest.TestCase):
     def test_a_sample_that_was_bought_again_counts_once(self):
         history = Forged().order(way="samples", key=None, kind="claude").call(10, 32).row()
         history.charge(content="lost").add(11, "dropped", tag="tag1").add(30, "decision", task=1)
-        history.charge(31).call(33, 34, state="left")
+        history.charge(31).call(33, 99, state="unknown")
         self.assertEqual(forgery.rates(ordered(history))["samples"], [1, 1])
+
+    def test_a_decision_that_is_still_unused_is_no_forgery(self):
+        history = Forged().order(kind="claude").call(state="unknown").row(status="WAITING", is_open=True)
+        history.charge().add(11, "dropped", tag="tag1").add(30, "decision", task=1)
+        self.assertEqual(forgery.rates(ordered(history))["bought again by unknown { }"], [1, 1])
 
     def test_a_blind_verdict_is_reported(self):
         with unittest.mock.patch.dict(verdict.CHECKS, {"paid-twice-after-loss": lambda _: []}):
