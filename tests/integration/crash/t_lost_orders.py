@@ -78,6 +78,16 @@ def fail_over():
     site.cluster.promote()
 
 
+def lose_with_sender(orders):
+    """North buys the orders, and a failover loses them.  Both hosts are then down."""
+    south.signal()
+    south.supervisor.wait()
+    lag()
+    check(orders, start(client("ann", north), orders))
+    north.kill()
+    fail_over()
+
+
 def receipts_restore_orders():
     orders = [order(*way) for way in EVERY_WAY]
     lag()
@@ -95,12 +105,7 @@ def receipts_restore_orders():
 
 def repeats_wait_for_the_sender():
     orders = [order(*way) for way in EVERY_WAY if way[0] != "batch"]
-    south.signal()
-    south.supervisor.wait()
-    lag()
-    check(orders, start(client("ann", north), orders))
-    north.kill()
-    fail_over()
+    lose_with_sender(orders)
     south.start()
     south.wait_until_ready()
     repeats = start(client("ann", south), orders)
@@ -114,12 +119,7 @@ def repeats_wait_for_the_sender():
 def a_retry_that_has_its_number_gets_the_lost_order():
     """The sender stays away until a retry without a key is queued and is being polled."""
     orders = [order("polled", "picture", keyed=False)]
-    south.signal()
-    south.supervisor.wait()
-    lag()
-    check(orders, start(client("ann", north), orders))
-    north.kill()
-    fail_over()
+    lose_with_sender(orders)
     site.vendor.is_down, orders[0].prediction = True, None
     south.start()
     south.wait_until_ready()

@@ -261,8 +261,8 @@ open_without_key(PGconn *db, int gateway, const char *token)
 	    "'{\"a\": 1}', NULL, 60, 0, '{}', '%s', 'W')", gateway, token);
 }
 
-/* The retry is pending in one round, and claimed in the other. */
-START_TEST(a_late_restore_replaces_one_unsent_retry)
+static PGconn *
+lost_call_with_two_repeats(void)
 {
 	PGconn	*db = pgtest_new_db();
 
@@ -272,6 +272,14 @@ START_TEST(a_late_restore_replaces_one_unsent_retry)
 	    "SET lifted_at = now()");
 	expect(open_without_key(db, 2, "retry"), "2f");
 	expect(open_without_key(db, 2, "sample"), "3f");
+	return db;
+}
+
+/* The retry is pending in one round, and claimed in the other. */
+START_TEST(a_late_restore_replaces_one_unsent_retry)
+{
+	PGconn	*db = lost_call_with_two_repeats();
+
 	if (_i == 1)
 		pgtest_exec(db, "UPDATE payonce.generation_task SET status = "
 		    "'RUNNING', lease_owner = 'h', lease_token = 9, "
@@ -285,14 +293,8 @@ END_TEST
 
 START_TEST(a_late_restore_serves_one_retry_that_has_its_number)
 {
-	PGconn	*db = pgtest_new_db();
+	PGconn	*db = lost_call_with_two_repeats();
 
-	expect(open_without_key(db, 1, "first"), "1f");
-	lose(db);
-	pgtest_exec(db, FAILOVER "; UPDATE payonce.incarnation "
-	    "SET lifted_at = now()");
-	expect(open_without_key(db, 2, "retry"), "2f");
-	expect(open_without_key(db, 2, "sample"), "3f");
 	pgtest_exec(db, "UPDATE payonce.call SET is_detached = true, "
 	    "is_answered = true");
 	expect(open_without_key(db, 2, "waiting"), "4f");
