@@ -221,6 +221,7 @@ BEGIN
 	       lease_owner = NULL, lease_expires_at = NULL,
 	       lease_token = nextval('payonce.lease_token_seq')
 	 WHERE u.id = t.id;
+	PERFORM pg_notify('payonce_park', t.lease_token::text);
 	UPDATE payonce.run_attempt a SET parked_task = t.id, parked_until = t.send_until
 	 WHERE a.attempt = p_attempt AND a.job_id = p_job AND t.status = 'RUNNING';
 	-- With its host named, the event tells silent_sender() that nobody has gone silent.

@@ -289,8 +289,10 @@ listener_answered(struct db_conn *c, PGresult *res)
 		    PQresultErrorMessage(res));
 		return;
 	}
-	if (c->nlistens++ == 0)
+	if (++c->nlistens == 1)
 		(void)conn_send(c, "listen payonce_cancel", 0, NULL);
+	else if (c->nlistens == 2)
+		(void)conn_send(c, "listen payonce_park", 0, NULL);
 	else
 		c->is_listening = true;
 }

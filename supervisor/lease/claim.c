@@ -38,6 +38,26 @@ claim_want(struct super *super, const char *kind, bool is_expired)
 		super->claims.is_late_wanted = true;
 }
 
+/*
+ * After --park, the worker of this lease still waits for a late response, which
+ * may take until its timeout.  It no longer counts toward the kind's limits, so
+ * that other tasks and the next attempt need not wait as long.
+ */
+static void
+free_slot(struct super *super, int64_t token)
+{
+	struct task *t = NULL;
+
+	RB_FOREACH(t, task_tree, &super->tasks) {
+		if (t->token != token || t->is_parked ||
+		    (t->state != TS_SENT && t->state != TS_LOST))
+			continue;
+		t->is_parked = true;
+		t->kind->parked++;
+		claim_want(super, t->kind->name, false);
+	}
+}
+
 void
 claim_hear(struct super *super, const char *channel, const char *payload)
 {
@@ -53,6 +73,9 @@ claim_hear(struct super *super, const char *channel, const char *payload)
 	} else if (strcmp(channel, "payonce_cancel") == 0 &&
 	    num_parse_i64(payload, 1, INT64_MAX, &id) == 0)
 		renew_cancel(super, id);
+	else if (strcmp(channel, "payonce_park") == 0 &&
+	    num_parse_i64(payload, 1, INT64_MAX, &id) == 0)
+		free_slot(super, id);
 }
 
 /*
@@ -63,10 +86,11 @@ static unsigned int
 room_of(struct super *super, const struct kind *k, bool is_expired)
 {
 	unsigned int limit = kind_limit(k), room = 0, submit = 0;
+	unsigned int used = k->inflight - k->parked;
 
-	if (limit <= k->inflight || k->is_holding)
+	if (limit <= used || k->is_holding)
 		return 0;
-	room = limit - k->inflight;
+	room = limit - used;
 	submit = k->conf->provider != NULL ? kind_submit_room(super, k) : room;
 	/*
 	 * The claim fills up with fresh tasks, which would wait here while

@@ -102,7 +102,7 @@ kind_submit_room(struct super *super, const struct kind *k)
 
 	if (k->conf == NULL)
 		return 0;
-	room = 2 * submit_limit(k);
+	room = 2 * submit_limit(k) + k->parked;
 	TAILQ_FOREACH(p, &super->pools, link) {
 		if (p->kind == k && p->role == ROLE_SUBMIT)
 			used += p->nwaiting + p->nassigned;
@@ -207,7 +207,7 @@ pool_limit(const struct pool *p)
 	if (p->role == ROLE_POLL)
 		return 1;
 	/* a kind that is gone from the files still ends what it sent */
-	return k != NULL ? submit_limit(p->kind) : 1;
+	return k != NULL ? submit_limit(p->kind) + p->kind->parked : 1;
 }
 
 /* FNV-1a: only to see that something changed, not against an enemy. */

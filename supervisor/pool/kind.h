@@ -34,6 +34,7 @@ struct kind {
 	uint64_t		 turn;		/* of its last submission */
 	struct refusal_history	 refusals;
 	unsigned int		 inflight;	/* tasks that we hold */
+	unsigned int		 parked;	/* those with is_parked */
 	unsigned int		 asked;		/* by the claim in flight */
 	bool			 has_more;	/* a claim may find more */
 	bool			 has_late;	/* or expired leases */

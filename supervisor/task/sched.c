@@ -45,6 +45,7 @@ submit_allowance(const struct pool *p)
 		return UINT_MAX;
 	allowed = (unsigned int)k->conf->breaker > k->brake.ambiguous ?
 	    (unsigned int)k->conf->breaker - k->brake.ambiguous : 1;
+	allowed += k->parked;
 	return allowed > p->nassigned ? allowed - p->nassigned : 0;
 }
 
@@ -363,6 +364,8 @@ sched_close_tasks(struct super *super)
 	while ((t = TAILQ_FIRST(&super->closed)) != NULL) {
 		TAILQ_REMOVE(&super->closed, t, list_link);
 		t->kind->inflight--;
+		if (t->is_parked)
+			t->kind->parked--;
 		/* A kind that runs empty is not busy: it keeps its NOTIFY. */
 		if (t->kind->inflight == 0)
 			t->kind->news = 0;

@@ -116,6 +116,13 @@ class Open(Base):
         late = self.charges[0].split()[1]
         processes.wait(lambda: late in rig.finish(site.payonce("show", task, "--json", *own))[0], "the late response")
 
+    def test_a_parked_call_frees_the_only_slot(self):
+        err, _ = self.hang(["--state", site.top / "narrow", "--concurrency", "1"])
+        for _ in range(2):
+            parked = self.paste(err, "--park", 3)[1]
+        for _ in range(2):
+            self.assertEqual((len(answers(self.paste(parked, "--retry-parked")[0])), len(self.charges)), (2, 3))
+
     def test_a_late_response_ends_the_parked_call(self):
         err, task = self.hang()
         self.paste(err, "--park", 3)

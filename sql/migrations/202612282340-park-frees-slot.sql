@@ -1,0 +1,1 @@
+-- Only functions change: --park notifies the host, which frees the call's slot.
