@@ -47,8 +47,7 @@ def choose(chance, find):
 def pause(targets, seconds):
     targets = processes.freeze(targets)
     time.sleep(seconds)
-    for process in targets:
-        processes.send(process, signal.SIGCONT)
+    processes.thaw(targets)
     return targets
 
 
@@ -82,7 +81,7 @@ def worker_facts(site, victim):
 
 @fault("worker")
 def kill_worker(site, chance):
-    for victim in processes.freeze(choose(chance, workers(site, chance))):
+    for victim in processes.freeze_for_kill(choose(chance, workers(site, chance))):
         processes.send(victim, signal.SIGKILL)
         return worker_facts(site, victim) | {"senders": senders([victim])}
     return None

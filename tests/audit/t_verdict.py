@@ -4,6 +4,7 @@
 import collections
 import itertools
 import pathlib
+import signal
 import sys
 import unittest
 import unittest.mock
@@ -14,6 +15,7 @@ import faults  # noqa: E402
 import forgery  # noqa: E402
 import totals  # noqa: E402
 import verdict  # noqa: E402
+from harness import processes  # noqa: E402
 
 WAYS = "sql", "plain", "stream", "polled", "api", "job", "batch", "run"
 
@@ -543,6 +545,14 @@ class Verdict(unittest.TestCase):
                 (text(bought(), bought()), "caught: 18 of 18\n    with a key: 18 of 18")):
             with self.subTest(line):
                 self.assertIn(line, shown)
+
+    def test_the_end_of_a_pause_does_not_wake_the_victim_of_a_kill(self):
+        children = [processes.serve("sleep", "inf", cleanup=self.addCleanup, stop=signal.SIGKILL) for _ in range(2)]
+        victim, other = (processes.look_up(child.pid) for child in children)
+        processes.freeze_for_kill([victim])
+        processes.wait(lambda: processes.look_up(victim.pid).state == "T", "the victim to stop")
+        faults.pause([victim, other], 0)
+        self.assertEqual([processes.look_up(p.pid).state == "T" for p in (victim, other)], [True, False])
 
     def test_the_seed_picks_the_faults(self):
         def schedule(seed):

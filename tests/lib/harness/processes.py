@@ -10,6 +10,7 @@ import re
 import signal
 import socket
 import subprocess
+import threading
 import time
 
 # PostgreSQL refuses to run as root.
@@ -21,6 +22,10 @@ Process = collections.namedtuple("Process", "pid session started state title")
 
 # The parent-death signal is sent when the parent thread ends, so one thread starts all programs.
 _parent = concurrent.futures.ThreadPoolExecutor(1)
+
+# The pid and start time of each process that is frozen in order to be killed.
+_doomed = set()
+_doomed_lock = threading.Lock()
 
 # A background job ignores SIGINT, and the programs that it starts would inherit that.
 if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
@@ -134,11 +139,25 @@ def freeze(targets):
     return [now for process in targets if (now := look_up(process.pid))]
 
 
+def freeze_for_kill(targets):
+    """Like freeze(), but thaw() skips them from now on, so they die with the titles that this returns."""
+    with _doomed_lock:
+        _doomed.update((process.pid, process.started) for process in targets)
+    return freeze(targets)
+
+
+def thaw(targets):
+    with _doomed_lock:
+        for process in targets:
+            if (process.pid, process.started) not in _doomed:
+                send(process, signal.SIGCONT)
+
+
 def kill_family(sessions):
     """Freezes all first, so that none reacts to another's death.  Returns the victims."""
     victims = []
     while fresh := [p for p in family(sessions) if p.pid not in {v.pid for v in victims}]:
-        victims += freeze(fresh)
+        victims += freeze_for_kill(fresh)
     for process in victims:
         send(process, signal.SIGKILL)
     wait(lambda: not any(map(is_alive, victims)), "killed processes to end")
