@@ -116,6 +116,13 @@ def decided(kind="claude", is_dropped=True, is_recorded=True):
     return history.add(11, "dropped", tag="tag1") if is_dropped else history
 
 
+def decided_on_retry(task=7):
+    """Task 7 got the evidence of the lost task 1, was requeued, and was canceled because its caller left."""
+    history = Forged().order(kind="claude").call(10, 42).charge(content="lost").failover()
+    history.add(11, "dropped", tag="tag1").add(35, "decision", task=task)
+    return history.row(7, status="CANCELED", reason="caller_left", marked=None).charge(41, task=9).row(9)
+
+
 def given_up(kind="claude", key=None, reason="caller_left"):
     history = Forged().order(way="stream", key=key, kind=kind).call(state="left").charge()
     history.add(11, "dropped", tag="tag1").add(11.5, "decision", task=1)
@@ -291,6 +298,10 @@ CASES = [
     ("paid-twice", decided().charge(40)),
     ("paid-twice", decided().drop(event="row", tag="tag1").row(status="OUTCOME_UNKNOWN", parked=20)),
     ("paid-twice", decided().call(12, 13, content="tag1 lost")),
+    ("", decided_on_retry()),
+    ("paid-twice-after-loss", decided_on_retry(task=8)),
+    ("paid-twice-after-loss", decided_on_retry().drop(event="decision")),
+    ("paid-twice-after-loss", decided_on_retry().charge(41.5, task=10)),
     ("", given_up()),
     ("lost-order", given_up().drop(event="dropped")),
     ("lost-order", given_up().drop(event="decision")),

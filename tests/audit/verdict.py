@@ -42,8 +42,10 @@ class Books:
         # A row that a receipt restored has no input, so its number identifies it.
         self.owners = {e["number"]: e["tag"] for e in self.events["number"] if e["of"] == "task"}
         self.owners |= {e["task"]: e["tag"] for e in self.events["charge"]}
+        # A retry that got a lost order's evidence may end unbilled and unseen, so only its row has the tag.
+        tags = {row["id"]: row["tag"] for row in self.events["row"]} | self.owners
         for event in self.events["decision"]:
-            self.tagged["decision", self.owners.get(event["task"])].append(event)
+            self.tagged["decision", tags.get(event["task"])].append(event)
         self.rows = collections.defaultdict(list)
         for row in self.events["row"]:
             self.rows[self.tag_of(row)].append(row)
