@@ -3,6 +3,8 @@
  */
 #include "tests/integration/crash/forget.h"
 
+#include <sys/wait.h>
+
 #include <signal.h>
 
 #define WORKERS_MAX	64
@@ -20,21 +22,46 @@ forget_know(int hosts)
 		rig_stop_host(rig, h, 10000);
 }
 
+/*
+ * A worker that is just starting has another title, or the fork server as its
+ * parent.  So this stops every descendant, until a pass finds none that runs.
+ */
+static size_t
+stop_host(struct rig_proc *procs)
+{
+	const int64_t end = rig_deadline(5000);
+	size_t i, n = 0, before, running;
+
+	(void)kill(rig->hosts[0].pid, SIGSTOP);
+	ck_assert_int_eq(waitid(P_PID, (id_t)rig->hosts[0].pid,
+	    &(siginfo_t){ 0 }, WSTOPPED | WEXITED | WNOWAIT), 0);
+	do {
+		before = n;
+		n = rig_list_tree(rig->hosts[0].pid, procs, WORKERS_MAX);
+		for (i = running = 0; i < n; i++)
+			if (procs[i].state != 'T' && procs[i].state != 'Z' &&
+			    kill(procs[i].pid, SIGSTOP) == 0)
+				running++;
+		ck_assert_msg(rig_now_ms() < end, "the host does not stop");
+		rig_pause_ms(1);
+	} while (running > 0 || n != before);
+	return n;
+}
+
 void
 forget_signal_host(int sig)
 {
-	pid_t pids[WORKERS_MAX];
-	size_t i, n;
+	struct rig_proc procs[WORKERS_MAX];
+	size_t i, n = stop_host(procs);
 
-	(void)kill(rig->hosts[0].pid, sig);
-	n = rig_list_workers(rig, "", pids, WORKERS_MAX);
-	for (i = 0; i < n; i++)
-		(void)kill(pids[i], sig);
 	if (sig != SIGKILL)
 		return;
+	for (i = 0; i < n; i++)
+		(void)kill(procs[i].pid, sig);
+	(void)kill(rig->hosts[0].pid, sig);
 	(void)rig_wait_exit(rig, 0, 5000);
 	for (i = 0; i < n; i++)
-		rig_wait_gone(rig, pids[i], 5000);
+		rig_wait_gone(rig, procs[i].pid, 5000);
 }
 
 void

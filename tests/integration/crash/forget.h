@@ -14,7 +14,7 @@
 /* The database gets to know its hosts, which then stop. */
 void	forget_know(int hosts);
 void	forget_check_charges(void);
-/* To host 0 with all its workers.  After SIGKILL what is open stays open. */
+/* SIGSTOP or SIGKILL to all of host 0.  What is open stays open. */
 void	forget_signal_host(int sig);
 /*
  * forget_wait_all() waits for so many tasks.  A worker that was killed while
