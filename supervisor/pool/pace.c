@@ -15,12 +15,15 @@
 
 #include <sys/param.h>
 
+#include <stdlib.h>
+
 enum {
 	FIRST_US = 125000,
 	MIN_US = 1000,
 	MAX_US = 60000000,
 	DECAY = 128,		/* 89 successes halve the interval */
 	ROUNDS_MAX = 7,		/* at least three minutes of refusals */
+	BURST_MS = 250,
 	IDLE_MS = 300000
 };
 
@@ -65,19 +68,32 @@ pace_note_accepted(struct pace *p)
 		forget_refusals(p);
 }
 
+/*
+ * Submissions that leave together reach the provider in any order.  Among their
+ * responses, the one with the least left is therefore the most recent.
+ */
 void
 pace_note_quota(struct pace *p, const struct quota *q, uint64_t turn,
     struct mono sent_at, struct mono now)
 {
-	int64_t left = q->left;
+	const bool is_burst = turn <= p->quota_turns &&
+	    llabs(mono_diff_ms(sent_at, p->quota_sent_at)) <= BURST_MS;
+	int64_t left = 0;
 
-	if (turn < p->quota_turn || turn > p->turns)
+	if ((turn < p->quota_turn && !is_burst) || turn > p->turns)
 		return;
+	if (!is_burst || q->left <= p->quota.left) {
+		p->quota = *q;
+		p->quota_turns = p->turns;
+		p->quota_sent_at = sent_at;
+		p->quota_until = mono_add_ms(now, q->reset_ms);
+	}
+	p->quota_turn = MAX(turn, p->quota_turn);
+	q = &p->quota;
+	left = q->left;
 	/* The provider had not seen the submissions that followed. */
 	if (mono_diff_ms(now, sent_at) < q->reset_ms)
-		left -= (int64_t)(p->turns - turn);
-	p->quota_turn = turn;
-	p->quota_until = mono_add_ms(now, q->reset_ms);
+		left -= (int64_t)(p->turns - p->quota_turn);
 	if (2 * left >= q->limit)
 		p->quota_us = 0;
 	else

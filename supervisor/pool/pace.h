@@ -15,8 +15,11 @@ struct pace {
 	uint64_t	 turns;		/* submissions so far */
 	struct mono	 last_at;	/* of the last one */
 
-	/* by the response to submission quota_turn */
+	/* by the responses up to submission quota_turn */
 	uint64_t	 quota_turn;
+	struct quota	 quota;		/* the most recent headers */
+	struct mono	 quota_sent_at;	/* of their submission */
+	uint64_t	 quota_turns;	/* turns when they arrived */
 	int64_t		 quota_us;	/* the interval; 0: none */
 	struct mono	 quota_until;
 

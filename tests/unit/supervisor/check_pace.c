@@ -70,6 +70,46 @@ START_TEST(headers_avoid_every_refusal)
 }
 END_TEST
 
+/*
+ * 16 submissions leave 8 of 40, and the provider counts the last one first.
+ * Each response frees a slot; they arrive in either order.
+ */
+START_TEST(a_reordered_burst_stays_within_the_limit)
+{
+	struct pace p = { 0 };
+	struct quota q = { .limit = 40 };
+	int sent = 0, turn = 0;
+
+	for (int i = 0; i < 16; i++)
+		ck_assert_int_eq(pace_take(&p, at(0)), 0);
+	for (int done = 1; done <= 16; done++) {
+		turn = _i == 0 ? done : 17 - done;
+		q.left = 7 + turn;
+		q.reset_ms = 50 * (40 - q.left);
+		pace_note_quota(&p, &q, (uint64_t)turn, at(0), at(20));
+		while (sent < done && pace_take(&p, at(20)) == 0)
+			sent++;
+	}
+	ck_assert_int_le(sent, 8);
+	/* The rest is spread over the 1600 ms until the reset. */
+	ck_assert_int_eq(pace_take(&p, at(20 + 1600 / (9 - sent))), 0);
+}
+END_TEST
+
+START_TEST(a_slow_response_does_not_replace_a_newer_one)
+{
+	struct pace p = { 0 };
+
+	ck_assert_int_eq(pace_take(&p, at(0)), 0);
+	ck_assert_int_eq(pace_take(&p, at(50000)), 0);
+	pace_note_quota(&p, &(struct quota){ 32, 40, 12000 }, 2, at(50000),
+	    at(50100));
+	pace_note_quota(&p, &(struct quota){ 0, 40, 60000 }, 1, at(0),
+	    at(50200));
+	ck_assert_int_eq(pace_take(&p, at(50200)), 0);
+}
+END_TEST
+
 START_TEST(a_lasting_limit_holds_the_kind)
 {
 	struct pace p = { 0 };
@@ -107,6 +147,8 @@ main(void)
 	    sizeof(limits) / sizeof(limits[0]));
 	tcase_add_loop_test(tc, headers_avoid_every_refusal, 0,
 	    2 * sizeof(limits) / sizeof(limits[0]));
+	tcase_add_loop_test(tc, a_reordered_burst_stays_within_the_limit, 0, 2);
+	tcase_add_test(tc, a_slow_response_does_not_replace_a_newer_one);
 	tcase_add_test(tc, a_lasting_limit_holds_the_kind);
 	tcase_add_test(tc, an_idle_kind_starts_at_full_speed);
 	suite_add_tcase(s, tc);
