@@ -127,7 +127,7 @@ def a_retry_that_has_its_number_gets_the_lost_order():
     processes.wait(lambda: orders[0].prediction, "the task number")
     retry = f"id = {int(orders[0].prediction)}"
     assert count(retry) == 1
-    processes.wait(lambda: site.db.execute(f"""UPDATE payonce.generation_task SET due = false,
+    processes.wait(lambda: site.db.ask(f"""UPDATE payonce.generation_task SET due = false,
         run_at = now() + interval '1 hour' WHERE {retry} AND status = 'PENDING' RETURNING id"""), "the queue")
     site.vendor.is_down = False
     north.start()
