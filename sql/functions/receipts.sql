@@ -11,6 +11,8 @@ $$;
 -- Evidence by attempt: what a receipt says goes on the row without a lease,
 -- unless a person has decided since or another attempt has begun.
 --   submitted   RUNNING or parked without an id -> SUBMITTED
+--               If a failover loses the id, the host may finish the task before
+--               it replays this receipt.  The finished row then gets the id.
 --   result      saved; the row stays in flight, a parked one goes to SUBMITTED:
 --               its artifacts come next
 --   rejected    RUNNING or parked without an id -> FAILED, cost 0; this and
@@ -101,7 +103,12 @@ BEGIN
 			    AND (t.status = 'RUNNING'
 			     OR (t.status = 'OUTCOME_UNKNOWN'
 			     AND t.remote_request_id IS NULL))
-			THEN 'submit' ELSE 'superseded' END
+			THEN 'submit'
+			WHEN a.request_id IS NOT NULL
+			    AND t.status IN ('SUCCEEDED', 'FAILED')
+			    AND t.remote_request_id IS NULL
+			    AND t.mark_token = a.token
+			THEN 'restore_id' ELSE 'superseded' END
 		    WHEN a.class = 'result' THEN
 			CASE WHEN t.result IS NOT NULL THEN 'known'
 			WHEN a.result IS NOT NULL AND t.status IN
@@ -177,6 +184,14 @@ BEGIN
 		   AND t.remote_request_id IS NULL AND t.cost_actual IS NULL
 		   AND w.cost IS NOT NULL
 		   AND w.class IN ('submitted', 'result')),
+	restored AS (
+		UPDATE payonce.generation_task t
+		   SET remote_request_id = w.request_id, poll_url = w.poll_url,
+		       result_url = w.result_url, cancel_url = w.cancel_url,
+		       updated_at = v_now
+		  FROM won w WHERE w.act = 'restore_id' AND t.id = w.id
+		RETURNING t.id, w.attempt, w.was, t.status, w.class, w.detail,
+		    w.request_id),
 	-- a later one that this row cannot go to any more
 	lost AS (
 		INSERT INTO payonce.past_attempt (task_id, attempt, status,
@@ -267,7 +282,7 @@ BEGIN
 		SELECT u.id, u.attempt, u.was, u.status,
 		    'receipt_' || u.class, coalesce(u.detail,
 		    'request id ' || u.request_id), p_host
-		  FROM upd u
+		  FROM (TABLE upd UNION ALL TABLE restored) u
 		UNION ALL
 		SELECT w.id, w.attempt, w.was, w.was, 'receipt_superseded',
 		    format('a receipt says "%s" for attempt %s%s%s', w.class,

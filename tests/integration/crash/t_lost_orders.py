@@ -11,6 +11,8 @@ import pathlib
 import shutil
 import signal
 import sys
+import threading
+from unittest import mock
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 
@@ -193,6 +195,39 @@ def leases_of_finished_tasks_end_before_the_next_claim():
     check(old, start(client("ann", north), old))
 
 
+def a_task_that_finishes_in_a_failover_keeps_its_id():
+    """The standby has only the mark, and the host repeats its last write before it replays the receipt."""
+    site.cluster.build_standby()
+    orders = [order("polled", "picture", keyed=False)]
+    release, add = threading.Event(), site.history.add
+
+    def hold_response(event, **facts):
+        add(event, **facts)
+        if event == "charge":
+            release.wait(60)
+
+    with mock.patch.object(site.history, "add", hold_response):
+        placed = start(client("ann", north), orders)
+        [charge] = processes.wait(lambda: charges(orders), "the request")
+        marked = site.db.execute("SELECT pg_current_wal_lsn()")
+        processes.wait(lambda: site.cluster.standby.admin.rows(
+            "SELECT WHERE pg_last_wal_receive_lsn() >= %s", marked), "the mark on the standby")
+        site.cluster.cut_replication()
+        site.db.execute("""CREATE FUNCTION payonce.stall() RETURNS trigger LANGUAGE plpgsql
+            AS 'BEGIN PERFORM pg_sleep(600); RETURN NEW; END';
+            CREATE TRIGGER stall BEFORE UPDATE ON payonce.generation_task FOR EACH ROW
+            WHEN (NEW.status = 'SUCCEEDED') EXECUTE FUNCTION payonce.stall()""")
+        release.set()
+    processes.wait(lambda: site.cluster.primary.admin.rows(
+        "SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "the last write")
+    fail_over()
+    wait_for_barrier()
+    processes.wait(lambda: count("finished_at IS NULL") == 0, "the task")
+    concurrent.futures.wait(placed)
+    check(orders, start(client("ann", north), orders))
+    assert count(f"remote_request_id = '{charge['id']}'") == 1
+
+
 def workers_that_still_connect_park_nothing():
     lag()
     site.vendor.round_trip = 4
@@ -293,6 +328,7 @@ def numbers_are_given_once():
 CASES = [nobody_buys_for_a_caller_who_left, receipts_restore_orders, repeats_wait_for_the_sender,
          purged_orders_stay_purged, calls_in_flight_keep_their_answers,
          leases_of_finished_tasks_end_before_the_next_claim, a_retry_that_has_its_number_gets_the_lost_order,
+         a_task_that_finishes_in_a_failover_keeps_its_id,
          workers_that_still_connect_park_nothing, a_crash_loses_no_admitted_call,
          numbers_are_given_once]
 

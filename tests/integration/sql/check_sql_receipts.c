@@ -416,6 +416,33 @@ START_TEST(a_lost_mark_counts_its_estimate)
 }
 END_TEST
 
+/* The id comes back only from the receipt of the row's own mark. */
+START_TEST(a_finished_task_gets_its_lost_id)
+{
+	PGconn		*db = sqltask_new_db();
+	const long	 task = sqltask_make(db, "marked");
+	const bool	 is_other = _i >= 2;
+
+	pgtest_exec(db, "SELECT t.call('%s', id, lease_token) FROM"
+	    " payonce.generation_task; UPDATE payonce.generation_task SET"
+	    " mark_token = mark_token + %d", _i % 2 ? "fail" : "complete",
+	    is_other);
+	for (int i = 0; i < 2; i++) {
+		char *verdict = apply(db, task, 1, 0);
+
+		ck_assert_str_eq(verdict, is_other ? "superseded" :
+		    i == 0 ? "applied" : "known");
+		free(verdict);
+	}
+	ck_assert_int_eq(pgtest_int(db, "SELECT count(*) FROM"
+	    " payonce.generation_task WHERE finished_at IS NOT NULL AND"
+	    " remote_request_id = 'r1'"), !is_other);
+	ck_assert_int_eq(pgtest_int(db, "SELECT count(*) FROM"
+	    " payonce.past_attempt"), 0);
+	PQfinish(db);
+}
+END_TEST
+
 int
 main(int argc, char **argv)
 {
@@ -435,5 +462,6 @@ main(int argc, char **argv)
 	tcase_add_test(tc, many_at_once);
 	tcase_add_test(tc, what_is_told_is_not_parked);
 	tcase_add_test(tc, a_lost_mark_counts_its_estimate);
+	tcase_add_loop_test(tc, a_finished_task_gets_its_lost_id, 0, 4);
 	return suite_run(suite);
 }

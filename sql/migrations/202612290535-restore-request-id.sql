@@ -1,0 +1,1 @@
+-- Only functions change: a receipt restores the vendor's id of a finished task.
