@@ -253,7 +253,12 @@ BEGIN
 	IF v_is_unsure THEN
 		RAISE lock_not_available;
 	END IF;
-	v_last := coalesce(v_last, 0);
+	-- If another gateway reports a delivery between the two queries above,
+	-- neither of them returns that call.  So the received calls are read again.
+	v_last := greatest(v_last, 0, (SELECT c.n FROM payonce.run_call c
+	    WHERE c.job_id = p_job AND c.attempt = p_attempt AND c.print = p_print
+	      AND c.is_received >= true
+	    ORDER BY c.is_received DESC, c.n DESC LIMIT 1));
 	LOOP
 		v_last := v_last + 1;
 		IF payonce.run_has(p_job, p_run, p_print, v_last) THEN

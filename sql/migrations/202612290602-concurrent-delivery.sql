@@ -1,0 +1,1 @@
+-- Only functions change: a run sees a delivery that another gateway has just reported.
