@@ -209,9 +209,6 @@ def a_task_that_finishes_in_a_failover_keeps_its_id():
     with mock.patch.object(site.history, "add", hold_response):
         placed = start(client("ann", north), orders)
         [charge] = processes.wait(lambda: charges(orders), "the request")
-        marked = site.db.execute("SELECT pg_current_wal_lsn()")
-        processes.wait(lambda: site.cluster.standby.admin.rows(
-            "SELECT WHERE pg_last_wal_receive_lsn() >= %s", marked), "the mark on the standby")
         site.cluster.cut_replication()
         site.db.execute("""CREATE FUNCTION payonce.stall() RETURNS trigger LANGUAGE plpgsql
             AS 'BEGIN PERFORM pg_sleep(600); RETURN NEW; END';
