@@ -233,6 +233,13 @@ submit_gate(void *arg)
 		return submit_gate_refused(s, "lease_lost");
 	if (!http_take_connection(&s->call))
 		return submit_gate_refused(s, "connection_closed");
+	/*
+	 * After a slow connect, the request would be billed with little of its
+	 * timeout left, so the timeout starts again.  It includes the wait for
+	 * the mark, because the row's send_until counts from the mark.
+	 */
+	(void)event_base_update_cache_time(s->w->base);
+	submit_limit(s);
 	/* the row of a resend has its mark since the first request */
 	if (s->job.mode != ASSIGN_RESEND && submit_ask_mark(s) < 0)
 		return -1;

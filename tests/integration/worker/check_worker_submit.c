@@ -11,6 +11,7 @@
 #include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -492,6 +493,38 @@ START_TEST(test_renewed_and_beating)
 }
 END_TEST
 
+#ifdef PAYONCE_INJECT
+/* The delay stands for a handshake that uses up the timeout of 3 seconds. */
+START_TEST(test_connecting_does_not_shorten_the_timeout)
+{
+	struct frame f;
+	char path[sizeof(boss.dir) + 32];
+	FILE *point = NULL;
+
+	boss_init(&boss, ROLE_SUBMIT);
+	boss.lease_ms = 600;
+	(void)snprintf(path, sizeof(path), "%s/submit.before_mark", boss.dir);
+	point = fopen(path, "we");
+	ck_assert_ptr_nonnull(point);
+	ck_assert_int_ge(fputs("delay 3000", point), 0);
+	ck_assert_int_eq(fclose(point), 0);
+	ck_assert_int_eq(setenv("PAYONCE_INJECT_DIR", boss.dir, 1), 0);
+	boss_start(&boss);
+	boss_setup(&boss, mock.port);
+	boss_assign(&boss, 1, ASSIGN_SUBMIT,
+	    "{\"mock\":{\"delay_ms\":900000}}");
+	boss_marked(&boss, 1);
+	ck_assert_int_eq(access(path, F_OK), -1);
+	mock_wait(&mock, "open=1");
+	boss_expect_beat(&boss);
+	boss_expect_beat(&boss);
+	mock_set(&mock, "answer");
+	boss_expect(&boss, MSG_SUBMITTED, &f);
+	ck_assert_int_eq(mock_summary(&mock, "posts"), 1);
+}
+END_TEST
+#endif
+
 START_TEST(test_mark_times_out_with_the_lease)
 {
 	struct frame f;
@@ -547,6 +580,9 @@ main(void)
 	tcase_add_test(tc, test_dead_man_with_half_a_body);
 	tcase_add_test(tc, test_resend_is_not_renewed);
 	tcase_add_test(tc, test_renewed_and_beating);
+#ifdef PAYONCE_INJECT
+	tcase_add_test(tc, test_connecting_does_not_shorten_the_timeout);
+#endif
 	tcase_add_test(tc, test_mark_times_out_with_the_lease);
 	tcase_add_test(tc, test_bad_input);
 	suite_add_tcase(s, tc);
