@@ -23,6 +23,20 @@
 #define CLAIM(n, expired) "test.claim('h1', '{image}', '{mock}', '{m}'," \
 	" '{" #n "}', 60, " #expired ")"
 
+/*
+ * After autovacuum has visited a table, the next statement is planned again,
+ * and the planner's pages would be counted with the claim's.
+ */
+static PGconn *
+new_db(void)
+{
+	PGconn	*db = sqltask_new_db();
+
+	pgtest_exec(db, "ALTER SYSTEM SET autovacuum = off");
+	pgtest_exec(db, "SELECT pg_reload_conf()");
+	return db;
+}
+
 static void
 enqueue(PGconn *db, long count)
 {
@@ -62,7 +76,7 @@ pages_from_head(PGconn *db)
 /* All dead entries are passed, once: not once per row, kind or part. */
 START_TEST(a_claim_walks_the_dead_once)
 {
-	PGconn	*db = sqltask_new_db(), *old = pgtest_connect(db);
+	PGconn	*db = new_db(), *old = pgtest_connect(db);
 	long	 fresh, expired, marked;
 
 	pgtest_exec(old, "BEGIN ISOLATION LEVEL REPEATABLE READ");
@@ -104,7 +118,7 @@ END_TEST
 /* Nor does it who enqueues for a customer, and looks for its last turn. */
 START_TEST(turns_pass_the_dead)
 {
-	PGconn	*db = sqltask_new_db(), *old = pgtest_connect(db);
+	PGconn	*db = new_db(), *old = pgtest_connect(db);
 	long	 pages = 0, marked;
 	int	 i;
 
@@ -134,7 +148,7 @@ END_TEST
  */
 START_TEST(an_old_writer_is_no_matter)
 {
-	PGconn	*db = sqltask_new_db(), *writer = pgtest_connect(db);
+	PGconn	*db = new_db(), *writer = pgtest_connect(db);
 	long	 marked, plain;
 
 	pgtest_exec(writer, "BEGIN; SELECT pg_current_xact_id()");
