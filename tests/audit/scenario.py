@@ -63,6 +63,8 @@ def make_past(site, traffic):
     for client in traffic.clients:
         client.balancer = balancer
     processes.wait(traffic.place_old_orders(), "the first orders")
+    # A caller that polls can have its result before the task ends.  Retention would skip that job.
+    processes.wait(lambda: not site.db.ask(ROWS, False), "the first tasks to end")
     balancer.remove(host)
     host.payonce("drain", "--retire")
     host.supervisor.wait()
