@@ -499,15 +499,12 @@ START_TEST(test_connecting_does_not_shorten_the_timeout)
 {
 	struct frame f;
 	char path[sizeof(boss.dir) + 32];
-	FILE *point = NULL;
 
 	boss_init(&boss, ROLE_SUBMIT);
 	boss.lease_ms = 600;
 	(void)snprintf(path, sizeof(path), "%s/submit.before_mark", boss.dir);
-	point = fopen(path, "we");
-	ck_assert_ptr_nonnull(point);
-	ck_assert_int_ge(fputs("delay 3000", point), 0);
-	ck_assert_int_eq(fclose(point), 0);
+	ck_assert_int_eq(fd_replace_file(boss.dir, "submit.before_mark",
+	    "delay 3000"), 0);
 	ck_assert_int_eq(setenv("PAYONCE_INJECT_DIR", boss.dir, 1), 0);
 	boss_start(&boss);
 	boss_setup(&boss, mock.port);
