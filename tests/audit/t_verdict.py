@@ -162,6 +162,11 @@ def parked(is_billed):
     return history.charge() if is_billed else history
 
 
+def parked_second_sample(way="samples"):
+    history = Forged().order(1, way=way, key=None).call(1, 3).charge(2, task=9).row(9)
+    return history.call(state="unknown").row(status="OUTCOME_UNKNOWN").fault(10, 11, "kill-worker", senders=[101])
+
+
 def abandoned(sent, key=None, way="plain"):
     return Forged().order(way=way, key=key).call(10, 11, state="left").charge(sent).row()
 
@@ -461,6 +466,12 @@ CASES = [
     ("", parked(True).fault(11, 11, "kill-worker", senders=[1])),
     ("", parked(False).fault(11, 18, "pause-supervisor", "north")),
     ("needless-parking", parked(True).fault(11, 18, "pause-supervisor", "north")),
+    ("", parked_second_sample().fault(11, 18, "pause-supervisor", "north")),
+    ("needless-parking", parked_second_sample()),
+    ("needless-parking", parked_second_sample("plain").fault(11, 18, "pause-supervisor", "north")),
+    ("needless-parking", parked_second_sample().charge(content="new").fault(11, 18, "pause-supervisor", "north")),
+    ("needless-parking",
+     parked_second_sample().charge(task=8, content="new").fault(11, 18, "pause-supervisor", "north")),
     ("needless-parking", parked(False).fault(11, 12, "pause-supervisor", "north")),
     ("needless-parking", parked(False).fault(11, 18, "kill-supervisor", "north")),
     ("needless-parking", parked(False).fault(9, 18, "distant-vendor")),

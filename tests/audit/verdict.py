@@ -530,7 +530,7 @@ def needless_parking(books):
         if row["status"] == "OUTCOME_UNKNOWN" and not is_in_doubt(books, row):
             tag = books.tag_of(row)
             yield (f"task {row['id']} of {books.name(tag)}, marked at {row['marked']} and "
-                   f"{'billed' if books.of('charge', tag) else 'not billed'}: {row['reason']}, "
+                   f"{'billed' if is_billed(books, row) else 'not billed'}: {row['reason']}, "
                    f"{row['detail']}")
     # A receipt or a look-up may have resolved a task since its caller asked.
     for answer in books.events["answer"]:
@@ -541,6 +541,15 @@ def needless_parking(books):
             yield f"{books.name(answer['tag'])} was told so at {answer['at']}, without any fault"
 
 
+def is_billed(books, row):
+    """Samples share a tag, so one that another task bought and delivered does not count."""
+    tag = books.tag_of(row)
+    delivered = {answer["content"] for answer in books.of("answer", tag)
+                 if books.orders[tag]["way"] == "samples"}
+    return any(charge["task"] == row["id"] or charge["content"] not in delivered
+               for charge in books.of("charge", tag))
+
+
 def is_in_doubt(books, row):
     tag = books.tag_of(row)
     # The tasks whose workers were killed while they submitted them.
@@ -549,7 +558,7 @@ def is_in_doubt(books, row):
             task in (row["id"], row.get("carrier")) or tag and books.owners.get(task) == tag
             for task in hit):
         return True
-    if books.of("charge", tag):
+    if is_billed(books, row):
         return False
     since = row["marked"] - GRACE
     if tag not in books.orders or books.forgetting(tag):
