@@ -511,7 +511,9 @@ BEGIN
 	  JOIN payonce.call c ON c.id = a.call_id
 	  JOIN payonce.generation_task t ON t.id = c.task_id
 	 -- it has a later snapshot: a task that moved on is seen next time
-	 WHERE a.status = t.status::text;
+	 WHERE a.status = t.status::text
+	    -- It has canceled a blocked task, so only this row has the cause.
+	    OR a.status = 'PENDING' AND a.reason IN ('budget', 'kind_held');
 END $$;
 
 -- Records the owners of new objects: [{id, client, kind, task_id}, ...].

@@ -322,6 +322,26 @@ class Exact(TestCase):
         self.go.set()
         self.assertEqual((v.receive(first).status, gateway.call(*request).status, len(seen)), (200, 200, 2))
 
+    def test_poll_returns_the_cause_if_its_task_is_requeued_and_blocked_meanwhile(self):
+        reply = 200, JSON, {"id": "resp_b", "status": "completed", "output": []}
+        seen = v.script(lambda _: self.go.wait() and reply)
+        first = gateway.send("/s/responses", self.body)
+        v.wait(lambda: seen)
+        waiting = gateway.send("/s/responses", self.body | {"input": "blocked"})
+        task = v.wait(lambda: v.sql("SELECT id FROM payonce.generation_task WHERE input->>'input' = 'blocked'"))
+        for reason, hold in ("budget", ""), ("kind_held", "PERFORM payonce.hold('single', 'me', 'why');"):
+            # call_answers() begins with the requeue here, so only its snapshot sees it.
+            self.assertIn(f"PENDING {reason}", v.sql(f"""BEGIN; DO $$ BEGIN
+                UPDATE payonce.generation_task SET status = 'RUNNING', lease_owner = 'me', lease_token = 1,
+                    lease_expires_at = 'infinity' WHERE id = {task};
+                EXECUTE regexp_replace(pg_get_functiondef('payonce.call_answers'::regproc), 'BEGIN', $new$BEGIN {hold}
+                    UPDATE payonce.generation_task SET status = 'PENDING', reason = 'budget', lease_owner = NULL,
+                        lease_expires_at = NULL WHERE id = {task};$new$); END $$;
+                SELECT status || ' ' || reason FROM payonce.call_polls(
+                    ARRAY(SELECT id FROM payonce.call WHERE task_id = {task}), '', '{{}}'); ROLLBACK"""))
+        self.go.set()
+        self.assertEqual((v.receive(first).status, v.receive(waiting).status), (200, 200))
+
     def test_call_is_not_bought_if_its_caller_leaves_while_it_is_detached(self):
         self.stall("UPDATE OF is_detached ON payonce.call FOR EACH ROW")
         reply = 200, JSON, {"id": "resp_w", "status": "completed", "output": []}

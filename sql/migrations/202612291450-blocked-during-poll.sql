@@ -1,0 +1,1 @@
+-- Only functions change: a poll that cancels a blocked call returns the cause.
