@@ -151,6 +151,20 @@ is_held(const struct receipts *r, const struct receipt_facts *f)
 	    f->created_us == t->created_us);
 }
 
+/*
+ * A dying worker releases its lock before it can be reaped, and only reaping
+ * records that it was never allowed to send.  In a new history its intent would
+ * count as sent, so the receipt is treated as locked until then.
+ */
+static bool
+awaits_reaping(const struct receipts *r, const struct receipt_facts *f)
+{
+	const struct task *t = task_find(&r->super->tasks, f->task);
+
+	return f->class == RECEIPT_INTENT && !f->may_have_left && t != NULL &&
+	    t->token == f->token && t->child != NULL && !t->row.is_marked;
+}
+
 /* A request in flight, whose task the database may have lost. */
 static bool
 is_sending(const struct receipts *r, const struct receipt_facts *f)
@@ -181,6 +195,7 @@ gather(struct receipts *r)
 		}
 		if (err != 0)
 			return err;
+		is_locked = is_locked || awaits_reaping(r, &f);
 		if (is_locked && f.task <= r->super->history.max_task_id)
 			r->nlocked++;
 		/*

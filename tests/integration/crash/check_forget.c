@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/fdutil.h"
+#include "common/mem.h"
 #include "tests/integration/crash/forget.h"
 
 #define MANY	600	/* receipts; a round tells 500 */
@@ -250,6 +252,42 @@ START_TEST(test_younger_copy_in_flight)
 }
 END_TEST
 
+/*
+ * Receipts are replayed after an unsent worker has released its lock, but
+ * before it is reaped.  To stay in that state, the worker is stopped and its
+ * receipt is replaced by an unlocked copy.
+ */
+START_TEST(test_replay_before_reaping)
+{
+	char *dir = NULL, *name = NULL, *text = NULL;
+	int64_t task = 0;
+	pid_t worker = 0;
+
+	rig->lenient_log = true;
+	rig->lease_s = 6;
+	rig_start(rig);
+	rig_inject(rig, "submit.before_mark", "stop");
+	task = rig_enqueue(rig, "image", NULL);
+	worker = rig_wait_taken(rig, "submit.before_mark", 10000);
+	dir = rig_printf("%s/receipts/open", rig->hosts[0].state_dir);
+	name = rig_printf("%lld.1", (long long)task);
+	ck_assert_int_eq(fd_read_file(rig_printf("%s/%s", dir, name), 65536,
+	    &text, NULL), 0);
+	ck_assert_int_eq(fd_replace_file(dir, name, text), 0);
+	mem_free(text);
+
+	(void)rig_sql(rig, "UPDATE payonce.incarnation SET timeline = 0");
+	(void)rig_sql(rig, "SELECT count(pg_terminate_backend(pid)) FROM "
+	    "pg_stat_activity WHERE datname = current_database() AND "
+	    "pid <> pg_backend_pid()");
+	rig_wait_sql(rig, 20000, "SELECT count(*) = 1 FROM payonce.host h JOIN "
+	    "payonce.incarnation i ON i.id = h.reported AND why = 'timeline'");
+	(void)kill(worker, SIGKILL);	/* the supervisor may have done so */
+	rig_wait_status(rig, task, "SUCCEEDED", 30000);
+	ck_assert_int_eq(rig_count_charges(rig, 0), 1);
+}
+END_TEST
+
 static void
 waive(const char *more)
 {
@@ -312,8 +350,8 @@ main(int argc, char **argv)
 	    test_everything_is_forgotten, test_many_are_forgotten,
 	    test_base_backup,
 	    test_supervisor_killed, test_another_host_waits, test_younger_copy,
-	    test_younger_copy_in_flight, test_b31_waived,
-	    test_waived_unsent };
+	    test_younger_copy_in_flight, test_replay_before_reaping,
+	    test_b31_waived, test_waived_unsent };
 
 	suite_lease_s = 2;
 	return suite_run(argc, argv, "forget", tests, SUITE_COUNT(tests), 120);
