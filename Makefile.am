@@ -19,6 +19,7 @@ noinst_LIBRARIES =
 noinst_DATA =
 EXTRA_PROGRAMS =
 TESTS =
+CI_TESTS =
 FULL_TESTS =
 dist_check_SCRIPTS =
 EXTRA_DIST = README.md NEWS.md CONTRIBUTING.md quickstart .dockerignore \

@@ -26,12 +26,12 @@ EXTRA_DIST += tests/README.md
 
 # Never true: automake writes a rule for each test that it sees in TESTS.
 if NEVER
-TESTS += $(FULL_TESTS)
+TESTS += $(CI_TESTS) $(FULL_TESTS)
 endif
 .PHONY: check-full
 check-full: all
 	$(MAKE) $(AM_MAKEFLAGS) -j1 check TESTS='$(SERIAL_TESTS)'; rc=$$?; \
-	$(MAKE) $(AM_MAKEFLAGS) check TESTS="$$(printf '%s\n' $(FULL_TESTS) \
+	$(MAKE) $(AM_MAKEFLAGS) check TESTS="$$(printf '%s\n' $(CI_TESTS) $(FULL_TESTS) \
 	    $(TESTS) | grep -vxF "$$(printf '%s\n' $(SERIAL_TESTS))" | \
 	    xargs)" && exit $$rc
 
@@ -45,7 +45,7 @@ check-sanitized: all
 	reports=$$(mktemp -d) && chmod 1777 "$$reports" || exit; \
 	ASAN_OPTIONS=log_path=$$reports/error \
 	    UBSAN_OPTIONS=log_path=$$reports/error:print_summary=1 \
-	    $(MAKE) $(AM_MAKEFLAGS) check TESTS="$$(echo $(FULL_TESTS) \
+	    $(MAKE) $(AM_MAKEFLAGS) check TESTS="$$(echo $(CI_TESTS) $(FULL_TESTS) \
 	    $(TESTS) | $(only_sanitized))"; rc=$$?; \
 	if grep -rh '' "$$reports"; then rc=1; fi; rm -rf "$$reports"; exit $$rc
 

@@ -1,11 +1,11 @@
 # tests/audit: see README.md
 TESTS += tests/audit/t_audit.sh tests/audit/t_verdict.py
-FULL_TESTS += tests/audit/t_audit_seeds.sh tests/audit/t_bad_day.sh
+CI_TESTS += tests/audit/t_audit_seeds.sh tests/audit/t_bad_day.sh
 # On an overloaded machine leases expire without a fault, which the verdict does
 # not excuse.  `make check-full` therefore runs these first, one at a time.
 SERIAL_TESTS = tests/audit/t_audit.sh tests/audit/t_audit_seeds.sh
 TESTS += tests/audit/user/t_judge.py
-FULL_TESTS += tests/audit/user/t_past.sh tests/audit/user/t_sweep.sh \
+CI_TESTS += tests/audit/user/t_past.sh tests/audit/user/t_sweep.sh \
 	tests/audit/user/t_user.sh
 EXTRA_DIST += tests/audit/user/actions.py tests/audit/user/advice.py \
 	tests/audit/user/desk.py tests/audit/user/driver.py \

@@ -1,11 +1,11 @@
 # tests/batch: payonce batch, retry and their pages, against a local vendor
 TESTS += tests/batch/t_batch.sh
-FULL_TESTS += tests/batch/t_text.sh
-FULL_TESTS += tests/batch/t_shop.sh tests/batch/t_outside.sh \
+CI_TESTS += tests/batch/t_text.sh
+CI_TESTS += tests/batch/t_shop.sh tests/batch/t_outside.sh \
 	tests/batch/t_workbook.sh tests/batch/t_schemas.sh tests/batch/t_upgrade.sh
-FULL_TESTS += tests/batch/t_free_steps.py
+CI_TESTS += tests/batch/t_free_steps.py
 EXTRA_DIST += tests/batch/t_free_steps.py
-FULL_TESTS += tests/batch/t_half.sh tests/batch/t_half_wanted.sh \
+CI_TESTS += tests/batch/t_half.sh tests/batch/t_half_wanted.sh \
 	tests/batch/t_half_results.sh tests/batch/t_half_upgrade.sh
 EXTRA_DIST += tests/batch/t_half_wanted.sh tests/batch/half_wanted.py \
 	tests/batch/t_half_results.sh tests/batch/half_results.py \
@@ -21,8 +21,8 @@ EXTRA_DIST += tests/batch/t_batch.sh tests/batch/t_shop.sh tests/batch/rig.py \
 	tests/batch/t_workbook.sh tests/batch/workbook.py tests/batch/books.py \
 	tests/batch/t_schemas.sh tests/batch/schemas.py \
 	tests/batch/t_upgrade.sh tests/batch/upgrade.py
-FULL_TESTS += tests/batch/t_errors.sh
+CI_TESTS += tests/batch/t_errors.sh
 EXTRA_DIST += tests/batch/t_errors.sh tests/batch/errors.py
 EXTRA_DIST += tests/batch/calc.sh tests/batch/calc.py
-FULL_TESTS += tests/batch/t_upgrade_cells.sh
+CI_TESTS += tests/batch/t_upgrade_cells.sh
 EXTRA_DIST += tests/batch/t_upgrade_cells.sh tests/batch/upgrade_cells.py

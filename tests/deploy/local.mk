@@ -1,5 +1,5 @@
 # tests/deploy: see README.md
-FULL_TESTS += tests/deploy/t_container.sh
+CI_TESTS += tests/deploy/t_container.sh
 EXTRA_DIST += \
 	tests/deploy/README.md \
 	tests/deploy/container.py \

@@ -24,7 +24,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz_url \
 	tests/fuzz/fuzz_xlsx
 EXTRA_PROGRAMS += $(fuzz_programs)
-FULL_TESTS += $(fuzz_programs)
+CI_TESTS += $(fuzz_programs)
 EXTRA_DIST += tests/fuzz/driver.c tests/fuzz/libfuzzer.c \
 	tests/fuzz/README.md
 tests_fuzz_fuzz_abridge_SOURCES = tests/fuzz/fuzz_abridge.c $(fuzz_main)

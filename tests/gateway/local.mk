@@ -5,23 +5,23 @@ TESTS += \
 	tests/gateway/t_gateway.sh
 TESTS += tests/gateway/t_layers.sh
 TESTS += tests/gateway/t_keys.py tests/gateway/t_routing.py
-FULL_TESTS += tests/gateway/t_clients.sh
-FULL_TESTS += tests/gateway/t_stopping.py
-FULL_TESTS += tests/gateway/t_erase.sh
-FULL_TESTS += tests/gateway/t_large.py tests/gateway/t_launcher.py
+CI_TESTS += tests/gateway/t_clients.sh
+CI_TESTS += tests/gateway/t_stopping.py
+CI_TESTS += tests/gateway/t_erase.sh
+CI_TESTS += tests/gateway/t_large.py tests/gateway/t_launcher.py
 TESTS += tests/gateway/t_joint.py tests/gateway/t_runs.py
 TESTS += tests/gateway/t_api.py tests/gateway/t_callbacks.py \
 	tests/gateway/t_exact.py
-FULL_TESTS += tests/gateway/t_addresses.py
-FULL_TESTS += tests/gateway/t_callback_kills.py
-FULL_TESTS += tests/gateway/t_hosts.sh tests/gateway/t_reuse.sh
-FULL_TESTS += tests/gateway/t_spares.sh
-FULL_TESTS += tests/gateway/t_trouble.py
-FULL_TESTS += tests/gateway/t_refusals.py
+CI_TESTS += tests/gateway/t_addresses.py
+CI_TESTS += tests/gateway/t_callback_kills.py
+CI_TESTS += tests/gateway/t_hosts.sh tests/gateway/t_reuse.sh
+CI_TESTS += tests/gateway/t_spares.sh
+CI_TESTS += tests/gateway/t_trouble.py
+CI_TESTS += tests/gateway/t_refusals.py
 EXTRA_DIST += tests/gateway/t_refusals.py
-FULL_TESTS += tests/gateway/t_vendors.sh
+CI_TESTS += tests/gateway/t_vendors.sh
 EXTRA_DIST += tests/gateway/t_vendors.sh tests/gateway/vendors.py
-FULL_TESTS += tests/gateway/t_recorded.sh tests/gateway/t_sdks.sh
+CI_TESTS += tests/gateway/t_recorded.sh tests/gateway/t_sdks.sh
 gateway_clients = \
 	tests/gateway/clients/accounts.mjs \
 	tests/gateway/clients/ai.mjs \
@@ -77,5 +77,5 @@ clean-clients:
 	-rm -rf tests/gateway/clients/node_modules
 	-rm -f tests/gateway/clients/npm.log
 	-test '$(srcdir)' = . || rm -rf tests/gateway/clients
-FULL_TESTS += tests/gateway/t_recovered.py
+CI_TESTS += tests/gateway/t_recovered.py
 EXTRA_DIST += tests/gateway/t_recovered.py

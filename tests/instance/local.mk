@@ -1,5 +1,5 @@
 # tests/instance: the private instance of --real-money, and the bundle
-FULL_TESTS += tests/instance/t_instance.py tests/instance/t_kills.py \
+CI_TESTS += tests/instance/t_instance.py tests/instance/t_kills.py \
 	tests/instance/t_bundle.py tests/instance/t_places.py \
 	tests/instance/t_proxy.py tests/instance/t_shared.py
 EXTRA_DIST += tests/instance/bench.py \

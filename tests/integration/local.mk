@@ -28,7 +28,7 @@ plan_programs = \
 	tests/integration/sql/check_sql_big \
 	tests/integration/sql/check_sql_snapshot
 EXTRA_PROGRAMS += $(plan_programs)
-FULL_TESTS += $(plan_programs)
+CI_TESTS += $(plan_programs)
 
 full_programs = \
 	tests/integration/life/check_database \
@@ -77,13 +77,13 @@ full_programs = \
 	tests/integration/worker/check_worker_receipt \
 	tests/integration/worker/check_worker_submit
 EXTRA_PROGRAMS += $(full_programs)
-FULL_TESTS += $(full_programs)
+CI_TESTS += $(full_programs)
 
-FULL_TESTS += tests/integration/crash/t_lost_orders.py
+CI_TESTS += tests/integration/crash/t_lost_orders.py
 EXTRA_DIST += tests/integration/crash/t_lost_orders.py
-FULL_TESTS += tests/integration/life/t_retention.py
+CI_TESTS += tests/integration/life/t_retention.py
 EXTRA_DIST += tests/integration/life/t_retention.py
-FULL_TESTS += tests/integration/life/t_decisions.py
+CI_TESTS += tests/integration/life/t_decisions.py
 EXTRA_DIST += tests/integration/life/t_decisions.py
 
 # the command line and the init script, as people use them
@@ -108,7 +108,7 @@ people_scripts = \
 	tests/integration/cli/t_start.sh \
 	tests/integration/cli/t_store.sh \
 	tests/integration/cli/t_trace.sh
-FULL_TESTS += $(people_scripts)
+CI_TESTS += $(people_scripts)
 
 # documents and lists against what they speak of
 text_scripts = tests/integration/t_cases.sh tests/integration/t_manual.py \

@@ -2,7 +2,7 @@
 EXTRA_DIST += tests/provider/check_markdb.sh
 
 EXTRA_PROGRAMS += tests/provider/check_mock
-FULL_TESTS += tests/provider/check_markdb.sh tests/provider/check_mock
+CI_TESTS += tests/provider/check_markdb.sh tests/provider/check_mock
 tests_provider_check_mock_SOURCES = \
 	tests/provider/check_mock.c \
 	tests/provider/check_mock.h \

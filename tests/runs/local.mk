@@ -1,29 +1,29 @@
 # tests/runs: programs that are killed and run again under a name
 TESTS += tests/runs/t_command.py
-FULL_TESTS += tests/runs/t_choices.py tests/runs/t_published.py \
+CI_TESTS += tests/runs/t_choices.py tests/runs/t_published.py \
 	tests/runs/t_sdks.py
 EXTRA_DIST += tests/runs/t_sdks.py tests/runs/published tests/runs/t_published.py
 EXTRA_DIST += tests/runs/caller.py tests/runs/pairs.jsonl tests/runs/t_choices.py
-FULL_TESTS += tests/runs/t_reruns.py tests/runs/t_tutorial.py
+CI_TESTS += tests/runs/t_reruns.py tests/runs/t_tutorial.py
 EXTRA_DIST += tests/runs/agent.mjs tests/runs/bench.py tests/runs/main.mjs \
 	tests/runs/programs.mjs tests/runs/programs.py tests/runs/rig.py \
 	tests/runs/picture.mjs tests/runs/t_command.py tests/runs/t_reruns.py \
 	tests/runs/t_tutorial.py
-FULL_TESTS += tests/runs/t_background.py
+CI_TESTS += tests/runs/t_background.py
 EXTRA_DIST += tests/runs/t_background.py
-FULL_TESTS += tests/runs/t_media.py
+CI_TESTS += tests/runs/t_media.py
 EXTRA_DIST += tests/runs/t_media.py
-FULL_TESTS += tests/runs/t_first.py
+CI_TESTS += tests/runs/t_first.py
 EXTRA_DIST += tests/runs/t_first.py
-FULL_TESTS += tests/runs/t_found.py
+CI_TESTS += tests/runs/t_found.py
 EXTRA_DIST += tests/runs/t_found.py tests/runs/found.mjs
-FULL_TESTS += tests/runs/t_paths.py
+CI_TESTS += tests/runs/t_paths.py
 EXTRA_DIST += tests/runs/own_jobs.py tests/runs/t_paths.py tests/runs/workshop.py
-FULL_TESTS += tests/runs/t_vendor_check.py tests/runs/t_readme_picture.py
+CI_TESTS += tests/runs/t_vendor_check.py tests/runs/t_readme_picture.py
 EXTRA_DIST += tests/runs/t_vendor_check.py tests/runs/t_readme_picture.py
-FULL_TESTS += tests/runs/t_ci.py
+CI_TESTS += tests/runs/t_ci.py
 EXTRA_DIST += tests/runs/t_ci.py
-FULL_TESTS += tests/runs/t_again.py
+CI_TESTS += tests/runs/t_again.py
 EXTRA_DIST += tests/runs/t_again.py
-FULL_TESTS += tests/runs/t_rebuy.py
+CI_TESTS += tests/runs/t_rebuy.py
 EXTRA_DIST += tests/runs/t_rebuy.py

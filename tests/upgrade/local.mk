@@ -11,7 +11,7 @@ upgrade_scripts = \
 	tests/upgrade/t_manuals.py \
 	tests/upgrade/t_private.py \
 	tests/upgrade/t_rolling.sh
-FULL_TESTS += $(upgrade_scripts)
+CI_TESTS += $(upgrade_scripts)
 TESTS += tests/upgrade/t_interface.sh tests/upgrade/t_version.sh
 EXTRA_DIST += $(upgrade_scripts) tests/upgrade/build-release \
 	tests/upgrade/manuals \
