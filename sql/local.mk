@@ -11,7 +11,7 @@ sql_functions = \
 	sql/functions/parents.sql \
 	sql/functions/lease.sql \
 	sql/functions/breaker.sql \
-	sql/functions/call_body.sql \
+	sql/functions/calls/body.sql \
 	sql/functions/claim.sql \
 	sql/functions/last_error.sql \
 	sql/functions/write.sql \
@@ -48,16 +48,16 @@ sql_functions = \
 	sql/functions/configure.sql \
 	sql/functions/resend.sql \
 	sql/functions/gateway.sql \
-	sql/functions/calls.sql \
-	sql/functions/call_joint.sql \
-	sql/functions/fingerprint.sql \
-	sql/functions/run.sql \
-	sql/functions/run_limit.sql \
+	sql/functions/calls/admit.sql \
+	sql/functions/calls/joint.sql \
+	sql/functions/calls/fingerprint.sql \
+	sql/functions/calls/run.sql \
+	sql/functions/calls/run_limit.sql \
 	sql/functions/batch_limit.sql \
-	sql/functions/run_attempt.sql \
-	sql/functions/run_object.sql \
-	sql/functions/run_rebuy.sql \
-	sql/functions/run_report.sql \
+	sql/functions/calls/run_attempt.sql \
+	sql/functions/calls/run_object.sql \
+	sql/functions/calls/run_rebuy.sql \
+	sql/functions/calls/run_report.sql \
 	sql/functions/api.sql \
 	sql/functions/events.sql \
 	sql/functions/callback.sql \

@@ -8,7 +8,7 @@
 -- prompt at once gets four.
 --
 -- gateway_begin, gateway_lives, call_begin, call_end and call_cancel serve the
--- gateways of an earlier release during an upgrade.  See calls.sql.
+-- gateways of an earlier release during an upgrade.  See calls/.
 
 -- A number for a gateway.  Its session holds a lock of that number, so everybody
 -- sees when it is gone, and its callers with it.  p_calls: those that still wait

@@ -183,7 +183,7 @@ END $$;
 -- The lowest n that has a call which this attempt has neither open nor
 -- received; otherwise the lowest that has no call.  With p_is_fresh, a call that
 -- another attempt has taken counts as received.  Another gateway counts as
--- alive by the rule of calls.sql.
+-- alive by the rule of admit.sql.
 CREATE OR REPLACE FUNCTION payonce.run_choose(p_gateway int, p_job bigint,
     p_run text, p_attempt text, p_print text, p_waited_ms int,
     p_is_fresh boolean) RETURNS int

@@ -1,4 +1,4 @@
--- calls.sql - what the gateway calls.  Nothing here relies on session state.
+-- admit.sql - what the gateway calls.  Nothing here relies on session state.
 --
 -- A retry attaches to the call of an identical request unless a gateway still
 -- has a caller for it.  Gateways show that by renewing a lease.  Taking a live

@@ -1,4 +1,4 @@
--- call_body.sql - a gateway call's request, until its task has ended.
+-- body.sql - a gateway call's request, until its task has ended.
 --
 -- A small request is one envelope, which the claim carries.  A large body is
 -- stored in parts, so that any host can send it.  The claim then carries only
