@@ -9,8 +9,8 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/text.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 #include "common/server/download.h"
 
 enum { WAIT_MAX_S = 300, POLL_MAX_MS = 500, QUERY_MAX = 1 << 20 };

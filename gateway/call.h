@@ -7,10 +7,10 @@
 #include "provider/callback.h"
 #include "provider/links.h"
 #include "common/statedir/recording.h"
-#include "gateway/batch.h"
 #include "gateway/caller.h"
 #include "gateway/gateway.h"
-#include "gateway/run.h"
+#include "gateway/pipeline.h"
+#include "gateway/run/run.h"
 
 #define HOLD_RETRY	"2"	/* seconds, for a hold that ends by itself */
 
@@ -161,7 +161,7 @@ void	read_begin(struct call *);
 
 int	identity_compute(struct call *);
 
-/* resumable.c */
+/* run/resumable.c */
 
 /* Takes the file's type out of a URL that resumable_redirect() has made. */
 void	resumable_take_type(struct call *);

@@ -12,8 +12,8 @@
 #include "common/mem.h"
 #include "provider/callback.h"
 #include "provider/forward.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 static void
 acknowledge(struct call *c, const char *json)

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "common/mem.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum { RELAY_WAIT_MS = 60000, ID_POLL_MS = 250 };
 

@@ -16,8 +16,8 @@
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/confine/confine.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum { TICK_MS = 20, STALE_CHECK_MS = 1000, OBJECTS_MAX = 16 << 20 };
 

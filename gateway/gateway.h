@@ -239,7 +239,7 @@ struct route {
 	struct served_url	 url;		/* borrows bare */
 	size_t			 base_len;	/* in the caller's URL */
 	bool			 is_prefixed;	/* the URL names the account */
-	bool			 is_unlisted;	/* see run_route.c */
+	bool			 is_unlisted;	/* see run/unlisted.c */
 };
 
 struct route_query {

@@ -7,8 +7,8 @@
 
 #include <event2/buffer.h>
 
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum { PROBES_MAX = 64, TIMEOUT_MS = 2000 };
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "common/text.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum {
 	CALLS_MAX = 64,		/* each takes two locks */

@@ -14,8 +14,8 @@
 
 #include "common/fdutil.h"
 #include "common/mem.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum { MEDIUM_MAX = 1 << 20 };
 

@@ -20,7 +20,7 @@
  * A step may answer the caller in any state.  A call without a row in
  * payonce.call is then freed, unless a statement of its own is in flight.
  *
- * A call of a named run (run.h) has steps of its own.  Each is one more round
+ * A call of a named run (run/) has steps of its own.  Each is one more round
  * of ADMIT <--> ADMITTING:
  *
  *   RUN_TAKE ---> ADMIT                      a new call has learned its key
@@ -39,8 +39,8 @@
 #include <string.h>
 
 #include "common/num.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum {
 	ADMIT_MS = 15000,	/* a caller waits that long for the database */

@@ -4,12 +4,13 @@ libgateway_a_SOURCES = \
 	gateway/abridge.c \
 	gateway/answer.c \
 	gateway/api.c \
-	gateway/batch.c \
-	gateway/batch.h \
 	gateway/call.c \
 	gateway/call.h \
+	gateway/callback.c \
 	gateway/caller.c \
 	gateway/caller.h \
+	gateway/confirm.c \
+	gateway/credential.c \
 	gateway/decode.c \
 	gateway/error.c \
 	gateway/events.c \
@@ -19,46 +20,45 @@ libgateway_a_SOURCES = \
 	gateway/files.c \
 	gateway/files.h \
 	gateway/form.c \
-	gateway/callback.c \
-	gateway/confirm.c \
-	gateway/credential.c \
+	gateway/framing.c \
+	gateway/framing.h \
 	gateway/free.c \
 	gateway/gateway.c \
 	gateway/gateway.h \
 	gateway/header.c \
 	gateway/health.c \
 	gateway/identity.c \
-	gateway/framing.c \
-	gateway/framing.h \
 	gateway/intake.c \
 	gateway/joint.c \
 	gateway/keys.c \
 	gateway/lane.c \
-	gateway/linked.c \
 	gateway/life.c \
+	gateway/linked.c \
 	gateway/monitor.c \
 	gateway/order.c \
 	gateway/paid.c \
 	gateway/pass.c \
+	gateway/pipeline.c \
+	gateway/pipeline.h \
 	gateway/read.c \
 	gateway/relay.c \
 	gateway/replay.c \
 	gateway/request.c \
-	gateway/resumable.c \
 	gateway/roster.c \
 	gateway/route.c \
+	gateway/routes.c \
+	gateway/run/count.c \
+	gateway/run/live.c \
+	gateway/run/report.c \
+	gateway/run/resumable.c \
+	gateway/run/rules.c \
+	gateway/run/run.c \
+	gateway/run/run.h \
+	gateway/run/unlisted.c \
+	gateway/run/upload.c \
 	gateway/spool.c \
 	gateway/spool.h \
-	gateway/run.c \
-	gateway/run.h \
-	gateway/run_count.c \
-	gateway/run_live.c \
-	gateway/run_report.c \
-	gateway/run_route.c \
-	gateway/run_rules.c \
-	gateway/run_upload.c \
 	gateway/stop.c \
-	gateway/routes.c \
 	gateway/stored.c \
 	gateway/verb.c
 EXTRA_DIST += gateway/README.md

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "common/text.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum { CHECK_LOCAL_MS = 100, CHECK_MAX_MS = 1000, PART = 1 << 20 };
 

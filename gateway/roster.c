@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum { RENEW_MS = 250, LIST_MAX = 16 << 20 };
 

@@ -7,8 +7,8 @@
 #include "common/codec.h"
 #include "common/log.h"
 #include "common/mem.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 #define RUN_PREFIX	"/run/"
 

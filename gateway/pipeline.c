@@ -1,7 +1,7 @@
 /*
- * batch.c - pipelined transactions on one connection; see batch.h.
+ * pipeline.c - pipelined transactions on one connection; see pipeline.h.
  */
-#include "gateway/batch.h"
+#include "gateway/pipeline.h"
 
 #include <string.h>
 

@@ -4,8 +4,8 @@
  * Such a call takes one more step in CALL_ADMIT.  It opens a slot, which is its
  * place among the identical requests of its attempt, and so learns its key.
  */
-#ifndef PAYONCE_GATEWAY_RUN_H
-#define PAYONCE_GATEWAY_RUN_H
+#ifndef PAYONCE_GATEWAY_RUN_RUN_H
+#define PAYONCE_GATEWAY_RUN_RUN_H
 
 #include "common/statedir/recording.h"
 #include "common/text.h"
@@ -54,7 +54,7 @@ void	run_closes(struct gateway *);
 /* Adds the statement that applies --rebuy-below to a call's parked task. */
 void	run_rebuy(struct call *);
 
-/* run_count.c */
+/* count.c */
 
 /* Counts a request for the report, if it is in a run.  client may be "". */
 void	count_request(struct gateway *, const struct run_call *,
@@ -64,7 +64,7 @@ void	count_refusal(struct call *);
 /* Adds the statement with all that were counted. */
 void	count_send(struct gateway *);
 
-/* run_route.c */
+/* unlisted.c */
 
 /* Whether gateway.owner has sent the request, in a run. */
 bool	run_is_owned(const struct gateway *, const struct run_call *,
@@ -72,7 +72,7 @@ bool	run_is_owned(const struct gateway *, const struct run_call *,
 /* Routes such a request to its account's unlisted kind; false: it has none. */
 bool	unlisted_route(struct call *);
 
-/* run_rules.c */
+/* rules.c */
 
 /* Takes a free call that needs the step RUN_ROUTE; false for any other. */
 bool	rules_begin(struct call *);
@@ -80,7 +80,7 @@ void	rules_admit(struct call *);
 /* Refuses a new purchase that a budget cannot count; false for any other. */
 bool	unlisted_refuse(struct call *);
 
-/* run_live.c */
+/* live.c */
 
 /* Examines a relay's response; true if the caller has got another one. */
 bool	live_intercept(struct call *);
@@ -91,13 +91,13 @@ void	live_note_end(struct call *);
 /* Responds in place of a relay, under --replay-only. */
 void	live_withhold(struct call *);
 
-/* run_report.c */
+/* report.c */
 
 void	report_admit(struct call *);
 /* Notes how a request differs that --replay-only refuses. */
 void	report_miss(struct call *);
 
-/* run_upload.c */
+/* upload.c */
 
 /* Whether this free call is an upload that can be replayed. */
 bool	upload_begin(struct call *);

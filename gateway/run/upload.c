@@ -1,5 +1,5 @@
 /*
- * run_upload.c - replays a run's uploads, so that the requests that name their
+ * upload.c - replays a run's uploads, so that the requests that name their
  * ids stay the same.
  *
  * Only a request with all of the file's bytes counts.  One that merely
@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "common/mem.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum { RESPONSE_MAX = 64 << 10 };
 

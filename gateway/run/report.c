@@ -1,5 +1,5 @@
 /*
- * run_report.c - GET and PUT /run/NAME/ATTEMPT: what an attempt has cost, which
+ * report.c - GET and PUT /run/NAME/ATTEMPT: what an attempt has cost, which
  * accounts it can use, and what its user decides.
  */
 #include <string.h>
@@ -7,8 +7,8 @@
 #include "common/conf/runs.h"
 #include "common/err.h"
 #include "common/mem.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 #include "provider/forward.h"
 
 enum { SETTLE_MS = 1500, POLL_MS = 10, PARAMETER_MAX = 1 << 20 };

@@ -1,5 +1,5 @@
 /*
- * run_route.c - routes the requests of a run that no provider file lists.
+ * unlisted.c - routes the requests of a run that no provider file lists.
  *
  * Such a request may cost anything, and goes out with the vendor's key.  So it
  * is open only to gateway.owner.

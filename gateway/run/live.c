@@ -1,5 +1,5 @@
 /*
- * run_live.c - what a run learns from the responses to its relayed requests.
+ * live.c - what a run learns from the responses to its relayed requests.
  *
  * A rerun gets the ids of objects that may be gone by now.  A request that
  * misses one is counted for the closing lines.  A DELETE that misses one has

@@ -1,12 +1,12 @@
 /*
- * run_count.c - counts the requests of a run that the gateway itself refuses,
+ * count.c - counts the requests of a run that the gateway itself refuses,
  * or passes on unprotected.  A program may swallow such an error and exit with
  * 0, so the report shows them.
  */
 #include <string.h>
 
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 
 enum { ENTRY_MAX = 8192, PATH_SHOWN = 200 };
 

@@ -1,12 +1,12 @@
 /*
- * run_rules.c - asks the attempt's row what applies to an unlisted or free
+ * rules.c - asks the attempt's row what applies to an unlisted or free
  * request of gateway.owner (DESIGN.md 9).
  */
 #include <string.h>
 
 #include "common/err.h"
-#include "gateway/batch.h"
 #include "gateway/call.h"
+#include "gateway/pipeline.h"
 #include "provider/forward.h"
 #include "provider/unlisted.h"
 
