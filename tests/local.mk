@@ -8,6 +8,7 @@ include tests/model/local.mk
 include tests/audit/local.mk
 include tests/upgrade/local.mk
 include tests/integration/local.mk
+include tests/integration/isolation/local.mk
 include tests/batch/local.mk
 include tests/countdown/local.mk
 include tests/provider/local.mk

@@ -39,7 +39,6 @@ v.configure(
     v.kind("two", "mistral", "/two", "", "models = {'mistral-*'}").replace("= openai", "= fal"),
     v.kind("pred", "replicate", "/r", "", "concurrency = 1"),
     v.kind("queue", "openai", "/q", "", "concurrency = 1"),
-    v.kind("single", "openai", "/s", "", "concurrency = 1"),
 )
 gateway = v.Gateway()
 
@@ -281,66 +280,6 @@ class Exact(TestCase):
             CREATE TRIGGER stall AFTER {event} EXECUTE FUNCTION public.stall()""")
         self.addCleanup(v.sql, "DROP FUNCTION public.stall CASCADE; DROP TABLE public.gate")
         self.addCleanup(v.sql, "INSERT INTO public.gate DEFAULT VALUES")
-
-    def test_retry_is_served_although_its_original_is_being_canceled(self):
-        self.stall("INSERT ON payonce.task_event FOR EACH ROW WHEN (NEW.reason = 'caller_left')")
-        reply = 200, JSON, {"id": "resp_c", "status": "completed", "output": []}
-        seen = v.script(lambda _: self.go.wait() and reply)
-        self.addCleanup(gateway.send("/s/responses", self.body).close)
-        v.wait(lambda: seen)
-        request = "/s/responses", self.body | {"input": "second"}
-        leaving = gateway.send(*request)
-        task = v.wait(lambda: v.sql("""SELECT id FROM payonce.generation_task
-            WHERE kind = 'single' AND input->>'input' = 'second'"""))
-        leaving.close()
-        v.wait(lambda: v.sql(f"SELECT 1 FROM payonce.call WHERE task_id = {task} AND gateway IS NULL"))
-        self.go.set()
-        v.wait(lambda: v.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
-        retry = gateway.send(*request)
-        v.wait(lambda: v.sql("""SELECT 1 FROM pg_stat_activity
-            WHERE wait_event_type = 'Lock' AND query LIKE '%call_admit%'"""))
-        v.sql("INSERT INTO public.gate DEFAULT VALUES")
-        r = v.receive(retry)
-        self.assertEqual((r.status, r.headers["x-payonce-attached"], len(seen)), (200, "no", 2))
-
-    def test_caller_retries_if_the_poll_that_canceled_its_held_call_is_lost(self):
-        reply = 200, JSON, {"id": "resp_h", "status": "completed", "output": []}
-        seen = v.script(lambda _: self.go.wait() and reply)
-        first = gateway.send("/s/responses", self.body)
-        v.wait(lambda: seen)
-        for name, headers in ("keyless", {}), ("keyed", {"Idempotency-Key": "held"}):
-            request = "/s/responses", self.body | {"input": name}, headers
-            waiting = gateway.send(*request)
-            task = v.wait(lambda name=name: v.sql(f"""SELECT id FROM payonce.generation_task
-                WHERE kind = 'single' AND input->>'input' = '{name}'"""))
-            v.sql(f"""BEGIN; SELECT FROM payonce.generation_task WHERE id = {task} FOR NO KEY UPDATE;
-                SELECT payonce.hold('single', 'me', 'why');
-                SELECT FROM payonce.call_answers(ARRAY(SELECT id FROM payonce.call WHERE task_id = {task}));
-                SELECT payonce.release_kind('single', 'me'); COMMIT""")
-            r = v.receive(waiting)
-            self.assertEqual((r.status, r.headers["x-should-retry"]), (503, "true"), r.body)
-        self.go.set()
-        self.assertEqual((v.receive(first).status, gateway.call(*request).status, len(seen)), (200, 200, 2))
-
-    def test_poll_returns_the_cause_if_its_task_is_requeued_and_blocked_meanwhile(self):
-        reply = 200, JSON, {"id": "resp_b", "status": "completed", "output": []}
-        seen = v.script(lambda _: self.go.wait() and reply)
-        first = gateway.send("/s/responses", self.body)
-        v.wait(lambda: seen)
-        waiting = gateway.send("/s/responses", self.body | {"input": "blocked"})
-        task = v.wait(lambda: v.sql("SELECT id FROM payonce.generation_task WHERE input->>'input' = 'blocked'"))
-        for reason, hold in ("budget", ""), ("kind_held", "PERFORM payonce.hold('single', 'me', 'why');"):
-            # call_answers() begins with the requeue here, so only its snapshot sees it.
-            self.assertIn(f"PENDING {reason}", v.sql(f"""BEGIN; DO $$ BEGIN
-                UPDATE payonce.generation_task SET status = 'RUNNING', lease_owner = 'me', lease_token = 1,
-                    lease_expires_at = 'infinity' WHERE id = {task};
-                EXECUTE regexp_replace(pg_get_functiondef('payonce.call_answers'::regproc), 'BEGIN', $new$BEGIN {hold}
-                    UPDATE payonce.generation_task SET status = 'PENDING', reason = 'budget', lease_owner = NULL,
-                        lease_expires_at = NULL WHERE id = {task};$new$); END $$;
-                SELECT status || ' ' || reason FROM payonce.call_polls(
-                    ARRAY(SELECT id FROM payonce.call WHERE task_id = {task}), '', '{{}}'); ROLLBACK"""))
-        self.go.set()
-        self.assertEqual((v.receive(first).status, v.receive(waiting).status), (200, 200))
 
     def test_call_is_not_bought_if_its_caller_leaves_while_it_is_detached(self):
         self.stall("UPDATE OF is_detached ON payonce.call FOR EACH ROW")

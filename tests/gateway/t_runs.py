@@ -17,7 +17,7 @@ import unittest
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
-from harness import postgres, processes  # noqa: E402
+from harness import processes  # noqa: E402
 from harness.installation import CONCURRENCY, temporary  # noqa: E402
 from harness.till import Till  # noqa: E402
 from harness.web import Response  # noqa: E402
@@ -59,21 +59,6 @@ def backdate(task, age):
     site.db.execute(f"""SET LOCAL session_replication_role = replica;
         UPDATE payonce.generation_task SET created_at = created_at - interval '{age}',
             finished_at = finished_at - interval '{age}' WHERE id = {int(task)}""")
-
-
-def interleave(table, change, expression, *values):
-    """Returns the expression's value.  When it first reads the table, another session commits the change."""
-    other = pool.submit(postgres.Session(site.db.conninfo).execute, f"""DO $$ BEGIN
-        LOCK payonce.{table};
-        WHILE NOT EXISTS (SELECT FROM pg_locks w JOIN pg_locks mine USING (pid)
-            WHERE NOT w.granted AND mine.locktype = 'advisory' AND mine.objid = 4711) LOOP
-            PERFORM pg_sleep(0.01);
-        END LOOP;
-        {change}; END $$""")
-    processes.wait(lambda: site.db.ask("SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "the lock")
-    row, = site.db.ask(f"SELECT {expression} AS value FROM pg_advisory_xact_lock(4711)", *values)
-    other.result()
-    return row["value"]
 
 
 class Runs(TestCase):
@@ -387,22 +372,6 @@ class Runs(TestCase):
         till.errors[self.tag] += errors
         self.assertEqual([self.status(attempt) for attempt in "aab"], [429, 400, 418])
         self.assertEqual([self.ask("a"), self.ask("b"), self.ask("c")], self.charges * 3)
-
-    def test_a_task_that_ends_unpaid_during_the_look_up_is_not_replayed(self):
-        task = site.db.execute("SELECT payonce.enqueue('chat', '{}', run_at => now() + interval '1 day')")
-        site.db.execute("UPDATE payonce.generation_task SET dedupe_key = payonce.run_key(%s, 'p', 1) "
-                        "WHERE id = %s", self.tag, int(task))
-        self.assertIs(False, interleave("run_call", f"PERFORM payonce.cancel({task})",
-                                        "payonce.run_has(0, %s, 'p', 1)", self.tag))
-
-    def test_a_sample_that_is_delivered_during_the_choice_is_not_repeated(self):
-        self.ask("a")
-        row, = processes.wait(lambda: site.db.ask(
-            """UPDATE payonce.run_call c SET is_received = false FROM payonce.run r
-            WHERE r.job_id = c.job_id AND r.name = %s AND c.is_received RETURNING c.*""", self.tag), "the delivery")
-        self.assertEqual(2, interleave(
-            "gateway_lease", f"UPDATE payonce.run_call SET is_received = true WHERE job_id = {row['job_id']}",
-            "payonce.run_choose(0, %s, %s, 'a', %s, 0, false)", row["job_id"], self.tag, row["print"]))
 
     def test_a_paid_call_is_found_behind_a_refusal(self):
         self.ask("a"), self.ask("a")
