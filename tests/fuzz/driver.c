@@ -1,7 +1,8 @@
 /*
  * driver.c - a small fuzzer for where libFuzzer is not: runs every seed, then
- * mutations of seeds for FUZZ_SECONDS, from a generator with a known start
- * (FUZZ_SEED).  An input with a new outcome becomes a seed.
+ * fuzz_runs mutations of seeds, from a generator with a known start
+ * (FUZZ_SEED).  FUZZ_SECONDS replaces that count by a time.  An input with a
+ * new outcome becomes a seed.
  *
  *	fuzz_x [FILE...]	files are seeds too: a crash is replayed by it
  */
@@ -16,7 +17,6 @@
 #include "common/num.h"
 #include "tests/fuzz/fuzz.h"
 
-#define DRIVER_SECONDS	3
 #define DRIVER_STEPS	8	/* mutations on top of each other, at most */
 
 struct driver_input {
@@ -157,13 +157,13 @@ driver_take_file(const char *path)
 }
 
 static unsigned long
-driver_fuzz(struct mono deadline)
+driver_fuzz(unsigned long runs, struct mono deadline)
 {
 	const uint8_t *seed = NULL;
 	unsigned long done = 0;
 	size_t i = 0, steps = 0;
 
-	while (done % 32 != 0 || mono_left_ms(deadline) > 0) {
+	while (done < runs || mono_left_ms(deadline) > 0) {
 		seed = fuzz_seed_at(driver_below(fuzz_seed_count()),
 		    &driver_in.len);
 		memcpy(driver_in.data, seed, driver_in.len);
@@ -181,7 +181,7 @@ driver_fuzz(struct mono deadline)
 int
 main(int argc, char **argv)
 {
-	uint64_t seconds = driver_env("FUZZ_SECONDS", 86400, DRIVER_SECONDS);
+	uint64_t seconds = driver_env("FUZZ_SECONDS", 86400, 0);
 	const uint8_t *seed = NULL;
 	unsigned long done = 0;
 	size_t i = 0, count = 0, len = 0;
@@ -203,7 +203,8 @@ main(int argc, char **argv)
 		done++;
 	}
 	(void)fuzz_is_new();
-	done += driver_fuzz(mono_add_ms(mono_now(), (int64_t)seconds * 1000));
+	done += driver_fuzz(getenv("FUZZ_SECONDS") == NULL ? fuzz_runs : 0,
+	    mono_add_ms(mono_now(), (int64_t)seconds * 1000));
 	missing = fuzz_report(done);
 	return missing == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -1,9 +1,9 @@
 /*
  * fuzz.h - what a fuzz target gives and gets.
  *
- * A target is one file that defines fuzz_name, fuzz_outcomes, fuzz_seed() and
- * LLVMFuzzerTestOneInput().  It is linked with driver.c, which runs seeds,
- * their mutations and the files of its arguments for FUZZ_SECONDS (3), or with
+ * A target is one file that defines fuzz_name, fuzz_runs, fuzz_outcomes,
+ * fuzz_seed() and LLVMFuzzerTestOneInput().  It is linked with driver.c, which
+ * runs seeds, the files of its arguments and their mutations, or with
  * libFuzzer (--enable-fuzz) by libfuzzer.c.
  *
  * A target that sees nothing but its error path shows nothing.  So it counts
@@ -27,6 +27,7 @@ struct fuzz_outcome {
 
 /* the target's */
 extern const char			*const fuzz_name;
+extern const unsigned long		 fuzz_runs;	/* mutations */
 extern const struct fuzz_outcome	 fuzz_outcomes[];
 void	fuzz_seed(void);		/* calls fuzz_add() */
 int	LLVMFuzzerTestOneInput(const uint8_t *, size_t);

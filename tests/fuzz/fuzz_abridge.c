@@ -12,6 +12,7 @@
 #include "tests/fuzz/fuzz.h"
 
 const char *const fuzz_name = "fuzz_abridge";
+const unsigned long fuzz_runs = 400;
 
 enum { OUT_INVALID, OUT_WHOLE, OUT_STRING, OUT_LIST };
 

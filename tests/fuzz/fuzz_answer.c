@@ -18,6 +18,7 @@
 #include "tests/fuzz/fuzz.h"
 
 const char *const fuzz_name = "fuzz_answer";
+const unsigned long fuzz_runs = 150000;
 
 enum { OUT_SUBMIT, OUT_POLL = OUT_SUBMIT + SUBMIT_CLASS_MAX,
     OUT_ARTIFACT = OUT_POLL + POLL_CLASS_MAX, OUT_COST, OUT_RETRY };

@@ -15,6 +15,7 @@
 #include "tests/unit/proto/message_tool.h"
 
 const char *const fuzz_name = "fuzz_chan";
+const unsigned long fuzz_runs = 1500;
 
 enum {
 	OUT_EMPTY,

@@ -11,6 +11,7 @@
 #include "tests/fuzz/fuzz.h"
 
 const char *const fuzz_name = "fuzz_chunks";
+const unsigned long fuzz_runs = 250000;
 
 enum { BODY_MAX = 300 };
 enum outcome { OUT_WHOLE, OUT_SHORT, OUT_INVALID, OUT_LARGE };

@@ -14,6 +14,7 @@
 #include "tests/fuzz/fuzz.h"
 
 const char *const fuzz_name = "fuzz_conf";
+const unsigned long fuzz_runs = 1000;
 
 enum { OUT_LOADED, OUT_KIND, OUT_PROVIDER, OUT_REFUSED };
 

@@ -16,6 +16,7 @@
 #include "tests/fuzz/items.h"
 
 const char *const fuzz_name = "fuzz_desc";
+const unsigned long fuzz_runs = 40000;
 
 enum { OUT_MALFORMED, OUT_REFUSED, OUT_COMPILED, OUT_URL_REFUSED, OUT_URL,
     OUT_RESOLVED };

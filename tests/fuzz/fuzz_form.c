@@ -14,6 +14,7 @@
 enum { OUT_REFUSED, OUT_TEXT, OUT_FILE, OUT_LIST };
 
 const char *const fuzz_name = "fuzz_form";
+const unsigned long fuzz_runs = 250000;
 const struct fuzz_outcome fuzz_outcomes[] = { { "refused", true },
     { "text", true }, { "file", true }, { "list", true }, { NULL, false } };
 

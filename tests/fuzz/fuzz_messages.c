@@ -14,6 +14,7 @@
 #include "tests/unit/proto/message_tool.h"
 
 const char *const fuzz_name = "fuzz_messages";
+const unsigned long fuzz_runs = 600000;
 
 /* good_x, bad_x for each message in order */
 const struct fuzz_outcome fuzz_outcomes[] = {

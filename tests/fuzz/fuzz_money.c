@@ -21,6 +21,7 @@
 #define TEXT_MAX	160
 
 const char *const fuzz_name = "fuzz_money";
+const unsigned long fuzz_runs = 250000;
 
 enum { OUT_NO_FIGURE, OUT_TOO_LONG, OUT_PRODUCT, OUT_SUM, OUT_NEGATIVE,
     OUT_NO_COST, OUT_COST };

@@ -11,6 +11,7 @@
 #include "tests/fuzz/fuzz.h"
 
 const char *const fuzz_name = "fuzz_receipt";
+const unsigned long fuzz_runs = 200000;
 
 enum { OUT_DAMAGED, OUT_NOTHING, OUT_TORN, OUT_BOUGHT, OUT_FOREIGN, OUT_CLASS };
 

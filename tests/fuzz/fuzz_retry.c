@@ -18,6 +18,7 @@
 #define DATE_FORMAT	"%a, %d %b %Y %H:%M:%S GMT"
 
 const char *const fuzz_name = "fuzz_retry";
+const unsigned long fuzz_runs = 200000;
 
 enum { OUT_NOTHING, OUT_SECONDS, OUT_PARTS, OUT_DATE, OUT_PAST, OUT_HOUR };
 

@@ -25,6 +25,7 @@
 #define BASE	"https://a.example/v1/x?y"
 
 const char *const fuzz_name = "fuzz_url";
+const unsigned long fuzz_runs = 150000;
 
 enum { OUT_REFUSED, OUT_ALLOWED, OUT_KEYED, OUT_WILD, OUT_PORT, OUT_ADDRESS,
     OUT_MOVED, OUT_PUBLIC, OUT_INNER };

@@ -22,6 +22,7 @@
 #include "tests/fuzz/fuzz.h"
 
 const char *const fuzz_name = "fuzz_xlsx";
+const unsigned long fuzz_runs = 600;
 
 enum { OUT_REFUSED, OUT_ROW, OUT_HIDDEN };
 

@@ -1,8 +1,9 @@
 /*
  * libfuzzer.c - the same targets under libFuzzer (--enable-fuzz).
  *
- * Without arguments, as make check-full calls it, a target runs FUZZ_SECONDS on
- * its own seeds in a folder <name>.corpus; with arguments libFuzzer's apply.
+ * Without arguments, as make check-full calls it, a target runs fuzz_runs
+ * inputs, or for FUZZ_SECONDS, on its own seeds in a folder <name>.corpus; with
+ * arguments libFuzzer's apply.
  */
 #include <sys/stat.h>
 
@@ -50,22 +51,26 @@ int
 LLVMFuzzerInitialize(int *argc, char ***argv)
 {
 	static char folder[256], limit[64];
-	static char stats[] = "-print_final_stats=1";
-	static char *ours[5];
+	static char stats[] = "-print_final_stats=1", seed[] = "-seed=4711";
+	static char *ours[6];
 	const char *seconds = getenv("FUZZ_SECONDS");
 
 	if (*argc != 1)
 		return 0;
 	fuzz_seed();
 	(void)snprintf(folder, sizeof(folder), "%s.corpus", fuzz_name);
-	(void)snprintf(limit, sizeof(limit), "-max_total_time=%s",
-	    seconds != NULL ? seconds : "3");
+	if (seconds != NULL)
+		(void)snprintf(limit, sizeof(limit), "-max_total_time=%s",
+		    seconds);
+	else
+		(void)snprintf(limit, sizeof(limit), "-runs=%lu", fuzz_runs);
 	libfuzzer_write_seeds(folder);
 	ours[0] = (*argv)[0];
 	ours[1] = limit;
 	ours[2] = stats;
 	ours[3] = folder;
-	*argc = 4;
+	ours[4] = seconds == NULL ? seed : NULL;
+	*argc = seconds == NULL ? 5 : 4;
 	*argv = ours;
 	if (atexit(libfuzzer_report) != 0)
 		fatalx("atexit");
