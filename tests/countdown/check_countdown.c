@@ -161,7 +161,7 @@ main(int argc, char **argv)
 	    stderr);
 	return 77;
 #endif
-	suite_lease_s = 2;
+	suite_lease_s = RIG_SHORT_LEASE_S;
 	return suite_run(argc, argv, "countdown", tests, SUITE_COUNT(tests),
 	    21600);
 }

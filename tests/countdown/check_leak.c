@@ -82,15 +82,15 @@ run_round(const struct countdown *row, int n)
 
 /* False: it holds more than that, and goes on doing so. */
 static bool
-is_back(struct held was)
+is_back(struct held was, int64_t until)
 {
-	int64_t until = rig_now_ms() + REST_MS;
 	struct held now = look();
+	int polls = 0;
 
 	while (is_alive() && (now.live > was.live || now.fds > was.fds)) {
 		if (rig_now_ms() > until)
 			return false;
-		rig_pause_ms(5);
+		rig_backoff(&polls);
 		now = look();
 	}
 	return true;
@@ -146,16 +146,16 @@ check_leak(const struct countdown *row, int n, struct held *was)
 	int i;
 
 	survived++;
-	if (is_back(*was))
+	if (is_back(*was, rig_now_ms() + REST_MS))
 		return;
 	more = look();
 	for (i = 0; i < AGAIN && is_alive(); i++)
 		if (!fail_once(row, n))
 			break;
 	if (i == AGAIN && is_alive() && (!is_back((struct held){
-	    .live = more.live + AGAIN - 1, .fds = more.fds + 64 }) ||
-	    !is_back((struct held){ .live = INT64_MAX,
-	    .fds = more.fds + AGAIN - 1 })))
+	    .live = more.live + AGAIN - 1, .fds = more.fds + 64 },
+	    rig_deadline(0)) || !is_back((struct held){ .live = INT64_MAX,
+	    .fds = more.fds + AGAIN - 1 }, rig_deadline(0))))
 		RIG_FAIL(rig, "%s: %s %d: leaks: allocations %lld, then %lld, "
 		    "then %lld; descriptors %d, %d, %d", row->who, row->call,
 		    n, (long long)was->live, (long long)more.live,
@@ -211,6 +211,6 @@ main(int argc, char **argv)
 	fputs("check_leak: a sanitizer wants to be loaded first\n", stderr);
 	return 77;
 #endif
-	suite_lease_s = 2;
+	suite_lease_s = RIG_SHORT_LEASE_S;
 	return suite_run(argc, argv, "leak", tests, SUITE_COUNT(tests), 14400);
 }

@@ -162,6 +162,7 @@ void
 countdown_wait(const struct countdown *row, int n, int64_t task)
 {
 	int64_t until = rig_now_ms() + END_MS;
+	int polls = 0;
 
 	while (strcmp(rig_sql(rig, "SELECT status IN ('SUCCEEDED', 'FAILED', "
 	    "'OUTCOME_UNKNOWN') FROM payonce.generation_task WHERE id = %lld",
@@ -172,7 +173,7 @@ countdown_wait(const struct countdown *row, int n, int64_t task)
 			RIG_FAIL(rig, "%s: %s %d: task %lld does not end",
 			    row->who, row->call, n, (long long)task);
 		}
-		rig_pause_ms(5);
+		rig_backoff(&polls);
 	}
 }
 

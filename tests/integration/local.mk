@@ -33,6 +33,7 @@ CI_TESTS += $(plan_programs)
 full_programs = \
 	tests/integration/life/check_database \
 	tests/integration/crash/check_forget \
+	tests/integration/crash/check_stall \
 	tests/integration/crash/check_power \
 	tests/integration/crash/check_failover \
 	tests/integration/life/check_signals \

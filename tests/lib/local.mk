@@ -19,6 +19,8 @@ CLEANFILES += libtest.a
 libtest_a_SOURCES = \
 	tests/gateway/caller.c \
 	tests/gateway/caller.h \
+	tests/integration/crash/crash.c \
+	tests/integration/crash/crash.h \
 	tests/integration/crash/fault_table.c \
 	tests/integration/crash/fault_table.h \
 	tests/integration/crash/forget.c \

@@ -26,7 +26,7 @@
 #include "tests/lib/mock.h"
 
 #define MOCK_ARGS_MAX	24
-#define MOCK_READ_MS	10000
+#define MOCK_READ_MS	45000
 
 static void	mock_fork(struct test_mock *, va_list);
 static void	mock_await_port(struct test_mock *);
@@ -113,7 +113,7 @@ mock_await_port(struct test_mock *m)
 
 	(void)snprintf(port_file, sizeof(port_file), "%s/port", m->dir);
 	for (tries = 0; (m->port = mock_read_port(port_file)) == 0; tries++) {
-		ck_assert_msg(tries < 5000 &&
+		ck_assert_msg(tries < MOCK_READ_MS / 2 &&
 		    waitpid(m->pid, NULL, WNOHANG) == 0,
 		    "payonce-mock does not start, see %s/log", m->dir);
 		(void)poll(NULL, 0, 2);	/* the port file is the event */

@@ -25,6 +25,8 @@
 
 #define RIG_HOSTS_MAX	5	/* supervisors beside each other */
 #define RIG_ALLOW_MAX	24
+#define RIG_SHORT_LEASE_S 3	/* for a test of the lease's own timers */
+#define RIG_LONG_LEASE_S 90	/* outlasts any stall that a wait tolerates */
 
 /* One supervisor: its own state folder, log and configuration file. */
 struct rig_host {
@@ -173,6 +175,11 @@ void		 rig_wait_status(struct rig *, int64_t task,
 		    const char *status, int timeout_ms);
 const char	*rig_status(struct rig *, int64_t task);
 const char	*rig_reason(struct rig *, int64_t task);
+/*
+ * rig_expire_leases() makes the database look as if every host had been silent
+ * for a lease.  No supervisor may be running.
+ */
+void		 rig_expire_leases(struct rig *);
 /* rig_print_task() prints a row and its events to stderr. */
 void		 rig_print_task(struct rig *, int64_t task);
 
@@ -254,5 +261,7 @@ int64_t		 rig_now_ms(void);
  */
 int64_t		 rig_deadline(int timeout_ms);
 void		 rig_pause_ms(int ms);	/* between two looks, never as a sync */
+/* rig_backoff() pauses a polling loop, longer each time; *polls starts at 0. */
+void		 rig_backoff(int *polls);
 
 #endif

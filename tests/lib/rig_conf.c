@@ -37,6 +37,7 @@
 #define QUICK	"interval = 0.02 interval_max = 0.1"
 #define COST	"cost { price = \"1\" }"
 
+static char	*conf_files(const struct rig *);
 static char	*conf_base(struct rig *, const char *path);
 static char	*conf_provider(struct rig *, const char *name,
 		    const char *base, const char *scheme, const char *poll,
@@ -57,14 +58,14 @@ rig_write_conf(struct rig *r, int host)
 	    "secrets_dir = \"%s/secrets\"\n"
 	    "worker_path = \"%s\"\n"
 	    "%s"
-	    "providers = {\"%s/etc/providers.d/*.conf\"}\n"
+	    "providers = {%s}\n"
 	    "%s%s%s%s",
 	    r->database != NULL ? r->database : r->conninfo, h->state_dir,
 	    h->run_dir, r->lease_s, r->stop_timeout_s, r->dir,
 	    r->worker != NULL ? r->worker :
 	    rig_printf("%s/payonce-worker", rig_builddir()),
 	    geteuid() == 0 ? "user = \"nobody\"\n" : "",
-	    rig_srcdir(),
+	    conf_files(r),
 	    conf_provider(r, "fal", r->fal_base != NULL ? r->fal_base :
 	    conf_base(r, "fal"), "Key", r->fal_poll, r->fal_more, COST),
 	    conf_provider(r, "replicate", conf_base(r, "replicate/v1"),
@@ -106,6 +107,16 @@ rig_mock_provider(struct rig *r, const char *name, const char *path)
 	    "mock-key\n", 0600);
 	return conf_provider(r, name, conf_base(r, path), "Bearer", "", NULL,
 	    "");
+}
+
+/* Parsing all provider files is a large part of a supervisor's start. */
+static char *
+conf_files(const struct rig *r)
+{
+	const char *dir = rig_printf("%s/etc/providers.d", rig_srcdir());
+
+	return r->kinds != NULL ? rig_printf("\"%s/*.conf\"", dir) :
+	    rig_printf("\"%s/fal.conf\", \"%s/replicate.conf\"", dir, dir);
 }
 
 static char *

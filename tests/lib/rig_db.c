@@ -4,8 +4,6 @@
  * Waits are looks at the row every few milliseconds until a deadline: the
  * row is the interface (DESIGN, law 3), so it is also what tests wait for.
  */
-#include <sys/param.h>
-
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,11 +12,7 @@
 #include "common/num.h"
 #include "tests/lib/rig.h"
 
-#define LOOK_MS		8
-#define LOOK_MAX_MS	50
-
 static char	*db_ask(struct rig *, const char *query);
-static void	 db_backoff(int looks);
 static char	*db_vformat(const char *fmt, va_list)
 		    __attribute__((format(printf, 1, 0)));
 
@@ -56,19 +50,19 @@ rig_wait_sql(struct rig *r, int timeout_ms, const char *fmt, ...)
 	int64_t end = rig_deadline(timeout_ms);
 	va_list ap;
 	char *query, *text;
-	int looks;
+	int polls = 0;
 
 	va_start(ap, fmt);
 	query = db_vformat(fmt, ap);
 	va_end(ap);
-	for (looks = 0; ; looks++) {
+	for (;;) {
 		text = db_ask(r, query);
 		if (strcmp(text, "t") == 0)
 			return;
 		if (rig_now_ms() >= end)
 			RIG_FAIL(r, "not true within %d ms (\"%s\"): %s",
 			    timeout_ms, text, query);
-		db_backoff(looks);
+		rig_backoff(&polls);
 	}
 }
 
@@ -109,9 +103,9 @@ rig_wait_status(struct rig *r, int64_t task, const char *status,
 {
 	int64_t end = rig_deadline(timeout_ms);
 	const char *now;
-	int looks;
+	int polls = 0;
 
-	for (looks = 0; ; looks++) {
+	for (;;) {
 		now = rig_status(r, task);
 		if (strcmp(now, status) == 0)
 			return;
@@ -120,8 +114,19 @@ rig_wait_status(struct rig *r, int64_t task, const char *status,
 			RIG_FAIL(r, "task %lld is %s, not %s, after %d ms",
 			    (long long)task, now, status, timeout_ms);
 		}
-		db_backoff(looks);
+		rig_backoff(&polls);
 	}
+}
+
+void
+rig_expire_leases(struct rig *r)
+{
+	/* The last renewal of a killed supervisor may still commit. */
+	rig_wait_sql(r, 0, "SELECT count(*) = 0 FROM pg_stat_activity WHERE "
+	    "datname = current_database() AND application_name = 'payonced'");
+	(void)rig_sql(r, "UPDATE payonce.host_lease SET expires_at = now(); "
+	    "UPDATE payonce.host SET seen_at = seen_at - lease_s * "
+	    "interval '1 s'");
 }
 
 void
@@ -133,13 +138,6 @@ rig_print_task(struct rig *r, int64_t task)
 	    rig_sql(r, "SELECT string_agg(to_jsonb(e)::text, E'\\n' "
 	    "ORDER BY e.at) FROM payonce.task_event e WHERE task_id = %lld",
 	    (long long)task));
-}
-
-/* A long wait ends a few percent later, and costs far fewer queries. */
-static void
-db_backoff(int looks)
-{
-	rig_pause_ms(MIN(LOOK_MS + looks / 2, LOOK_MAX_MS));
 }
 
 static char *

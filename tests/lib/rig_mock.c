@@ -38,7 +38,7 @@ rig_mock_start(struct rig *r)
 	char *program = rig_printf("%s/payonce-mock",
 	    rig_builddir());
 	char *port = rig_printf("%d", r->mock_port);	/* the same one again */
-	int64_t end = rig_now_ms() + 10000;
+	int64_t end = rig_deadline(10000);
 	int fd;
 
 	(void)unlink(port_path);	/* of an earlier start */

@@ -5,6 +5,7 @@
  * is everything that the test ever started; nothing outside of that tree is
  * ever signalled.
  */
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/types.h>
 #include <sys/wait.h>
@@ -24,6 +25,8 @@
 #include "tests/lib/rig.h"
 
 #define PROC_MAX	4096
+#define POLL_MIN_MS	5
+#define POLL_MAX_MS	80
 #define BUSY_MS		45000	/* less than the minute after which payonced
 				 * tries many a thing again */
 
@@ -51,6 +54,13 @@ rig_pause_ms(int ms)
 	struct timespec ts = { ms / 1000, (long)(ms % 1000) * 1000000 };
 
 	(void)nanosleep(&ts, NULL);	/* a shorter pause only looks sooner */
+}
+
+void
+rig_backoff(int *polls)
+{
+	rig_pause_ms(MIN(POLL_MIN_MS + *polls * 2, POLL_MAX_MS));
+	++*polls;
 }
 
 /* Appends the children of each of a process's threads to the n in ret. */
@@ -129,6 +139,7 @@ rig_wait_worker(struct rig *r, const char *word, int timeout_ms)
 {
 	int64_t end = rig_deadline(timeout_ms);
 	pid_t pid;
+	int polls = 0;
 
 	for (;;) {
 		if (rig_list_workers(r, word, &pid, 1) == 1)
@@ -136,7 +147,7 @@ rig_wait_worker(struct rig *r, const char *word, int timeout_ms)
 		if (rig_now_ms() >= end)
 			RIG_FAIL(r, "no worker \"%s\" within %d ms", word,
 			    timeout_ms);
-		rig_pause_ms(5);
+		rig_backoff(&polls);
 	}
 }
 
@@ -145,6 +156,7 @@ rig_wait_gone(struct rig *r, pid_t pid, int timeout_ms)
 {
 	int64_t end = rig_deadline(timeout_ms);
 	struct rig_proc proc;
+	int polls = 0;
 
 	for (;;) {
 		rig_reap(r);
@@ -154,7 +166,7 @@ rig_wait_gone(struct rig *r, pid_t pid, int timeout_ms)
 			RIG_FAIL(r, "process %d (%s, state %c) is still there "
 			    "after %d ms", (int)pid, proc.title, proc.state,
 			    timeout_ms);
-		rig_pause_ms(5);
+		rig_backoff(&polls);
 	}
 }
 

@@ -84,6 +84,7 @@ rig_wait_ready(struct rig *r, int host, int timeout_ms)
 	struct rig_host *h = &r->hosts[host];
 	int64_t end = rig_deadline(timeout_ms);
 	int status;
+	int polls = 0;
 
 	while (strcmp(rig_sql(r, "SELECT EXISTS (SELECT FROM payonce.host "
 	    "WHERE pid = %d)", (int)h->pid), "t") != 0) {
@@ -93,7 +94,7 @@ rig_wait_ready(struct rig *r, int host, int timeout_ms)
 		if (rig_now_ms() >= end)
 			RIG_FAIL(r, "payonced is not ready after %d ms",
 			    timeout_ms);
-		rig_pause_ms(5);
+		rig_backoff(&polls);
 	}
 }
 
@@ -131,12 +132,13 @@ rig_wait_exit(struct rig *r, int host, int timeout_ms)
 {
 	int64_t end = rig_deadline(timeout_ms);
 	int status;
+	int polls = 0;
 
 	while (!rig_has_exited(r, host, &status)) {
 		if (rig_now_ms() >= end)
 			RIG_FAIL(r, "payonced still runs after %d ms",
 			    timeout_ms);
-		rig_pause_ms(3);
+		rig_backoff(&polls);
 	}
 	return status;
 }
@@ -190,12 +192,13 @@ void
 rig_wait_log(struct rig *r, int timeout_ms, const char *regex)
 {
 	int64_t end = rig_deadline(timeout_ms);
+	int polls = 0;
 
 	while (rig_count_log(r, regex) == 0) {
 		if (rig_now_ms() >= end)
 			RIG_FAIL(r, "the log says no \"%s\" within %d ms",
 			    regex, timeout_ms);
-		rig_pause_ms(8);
+		rig_backoff(&polls);
 	}
 }
 

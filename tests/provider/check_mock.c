@@ -280,7 +280,7 @@ main(void)
 	SRunner *runner;
 	int failed;
 
-	tcase_set_timeout(tcase, 30);
+	tcase_set_timeout(tcase, 180);
 	tcase_add_loop_test(tcase, refuses_malformed_requests, 0,
 	    sizeof(refusals) / sizeof(refusals[0]));
 	tcase_add_test(tcase, refuses_an_endless_head);

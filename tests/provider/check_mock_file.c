@@ -258,7 +258,7 @@ file_tcase(void)
 {
 	TCase *tcase = tcase_create("file");
 
-	tcase_set_timeout(tcase, 30);
+	tcase_set_timeout(tcase, 180);
 	tcase_add_loop_test(tcase, sends_real_files_that_name_the_task, 0,
 	    sizeof(kinds) / sizeof(kinds[0]));
 	tcase_add_test(tcase, knows_the_kind_by_the_model);

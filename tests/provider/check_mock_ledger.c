@@ -274,7 +274,7 @@ ledger_tcase(void)
 {
 	TCase *tcase = tcase_create("ledger");
 
-	tcase_set_timeout(tcase, 30);
+	tcase_set_timeout(tcase, 180);
 	tcase_add_test(tcase, keeps_its_ledger_over_a_restart);
 	tcase_add_test(tcase, keeps_the_numbers_of_its_rows);
 	tcase_add_test(tcase, has_the_row_on_disk_before_the_answer);

@@ -335,7 +335,7 @@ life_tcase(void)
 {
 	TCase *tcase = tcase_create("life");
 
-	tcase_set_timeout(tcase, 30);
+	tcase_set_timeout(tcase, 180);
 	tcase_add_test(tcase, fal_goes_through_its_words);
 	tcase_add_test(tcase, replicate_goes_through_its_words);
 	tcase_add_loop_test(tcase, ends_as_the_script_says, 0,

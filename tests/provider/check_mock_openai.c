@@ -151,7 +151,7 @@ openai_tcase(void)
 {
 	TCase *tcase = tcase_create("openai");
 
-	tcase_set_timeout(tcase, 30);
+	tcase_set_timeout(tcase, 180);
 	tcase_add_test(tcase, answers_with_the_pictures);
 	tcase_add_test(tcase, answers_when_the_generation_is_over);
 	tcase_add_loop_test(tcase, answers_as_documented, 0,

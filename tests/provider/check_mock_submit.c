@@ -331,7 +331,7 @@ submit_tcase(void)
 {
 	TCase *tcase = tcase_create("submit");
 
-	tcase_set_timeout(tcase, 30);
+	tcase_set_timeout(tcase, 180);
 	tcase_add_loop_test(tcase, costs_what_a_provider_would_bill, 0,
 	    sizeof(submits) / sizeof(submits[0]));
 	tcase_add_test(tcase, drops_in_different_ways);

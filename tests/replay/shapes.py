@@ -218,9 +218,9 @@ class Refusals(TestCase):
         self.assertEqual(h.requests[good], [])
 
     def test_operator_allows_retries(self):
-        bad, good = self.refuse("trusting", 429, "1")
-        self.assertTrue(h.wait(lambda: h.requests[bad]))
-        h.scripts[bad] = h.scripts[good]
+        done = (200, {}, chat())
+        replies = iter([(429, {"retry-after": "1"}, {"message": "no"}), done])
+        bad, good = h.enqueue([("trusting", "m", {}, {"submit": r}) for r in (lambda _: next(replies), done)])
         self.assertEqual([ended(task)["status"] for task in (bad, good)], [OK, OK])
 
 

@@ -40,7 +40,6 @@ unit_programs = \
 	tests/unit/supervisor/check_task_fsm \
 	tests/unit/worker/check_artifact \
 	tests/unit/worker/check_body \
-	tests/unit/worker/check_deadman \
 	tests/unit/worker/check_failure \
 	tests/unit/worker/check_flush \
 	tests/unit/worker/check_gate \
@@ -54,6 +53,10 @@ TESTS += $(unit_programs)
 if INJECT
 TESTS += tests/unit/common/check_inject
 endif
+
+# This one waits for real timers.
+EXTRA_PROGRAMS += tests/unit/worker/check_deadman
+CI_TESTS += tests/unit/worker/check_deadman
 
 dist_check_SCRIPTS += tests/unit/check_linkage tests/unit/check_reasons
 TESTS += tests/unit/check_linkage tests/unit/check_reasons

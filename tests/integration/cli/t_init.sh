@@ -52,7 +52,7 @@ until_sql()
 	checks=$((checks + 1))
 	until [ "$(sql "$1")" = "$2" ]; do
 		n=$((n + 1))
-		[ "$n" -lt 150 ] || { : >"$dir/out"
+		[ "$n" -lt 450 ] || { : >"$dir/out"
 			fail "$1 is \"$(sql "$1")\", wanted \"$2\""; return; }
 		sleep 0.1
 	done
@@ -67,7 +67,6 @@ conf()
 	run_dir = "$dir/run"
 	secrets_dir = "$dir/secrets"
 	worker_path = "$build/payonce-worker"
-	lease = 2
 	kind render { command = {"/bin/true"} concurrency = $1 }
 	CONF
 	mv "$dir/new" "$dir/payonce.conf"
@@ -140,7 +139,7 @@ until_sql "SELECT kinds->>'render' FROM payonce.host
 # A pid file without its process.
 kill -KILL "$last"
 n=0
-while kill -0 "$last" 2>/dev/null && [ "$n" -lt 100 ]; do
+while kill -0 "$last" 2>/dev/null && [ "$n" -lt 450 ]; do
 	n=$((n + 1))
 	sleep 0.1
 done

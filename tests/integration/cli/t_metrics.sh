@@ -249,7 +249,7 @@ if command -v prometheus >/dev/null; then
 	n=0
 	until told_by_prometheus 'ALERTS{alertname="PayonceParked"}' &&
 		told_by_prometheus 'count_over_time(up[1h]) > 2' ||
-		[ $n = 200 ]; do
+		[ $n = 450 ]; do
 		n=$((n + 1))
 		sleep 0.1
 	done

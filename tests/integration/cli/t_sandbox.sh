@@ -14,11 +14,13 @@ grep -q '"sha256"' "$top/result" || fail "no artifact: $(cat "$top/result")"
 
 # The supervisor is killed: it comes back, and goes on.
 super=$(cat "$dir/run/payonced.pid")
-ask enqueue image '{"prompt":"two","mock":{"latency_ms":3000}}' >/dev/null
+ask enqueue image '{"prompt":"two","mock":{"latency_ms":900000}}' >/dev/null
 wait_for 20 sh -c "'$bin' -c '$dir/payonce.conf' list --status submitted |
 	grep -q image"
 kill -KILL "$super"
 wait_for 20 grep -q 'payonced was killed by signal 9' "$top/out"
+mock=$(ask show 2 --json | grep -o 'http://127.0.0.1:[0-9]*' | head -n 1)
+curl -sf --noproxy '*' -d '' "$mock/_mock/finish" >/dev/null
 timeout 60 "$bin" -c "$dir/payonce.conf" watch 2 >"$top/watch" 2>&1
 is 'the status of the second task' $? 0
 is 'the posts of the second task' \

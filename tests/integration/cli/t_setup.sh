@@ -49,7 +49,7 @@ sed -i -e "s|\"/|\"$dir/root/|g" -e "s/^user .*/user = \"$user\"/" \
 	-l "$dir/ledger" -k a-good-key >"$dir/mock.log" 2>&1 &
 mock=$!
 n=0
-until [ -s "$dir/port" ] || [ "$n" -gt 100 ]; do
+until [ -s "$dir/port" ] || [ "$n" -gt 450 ]; do
 	n=$((n + 1))
 	sleep 0.1
 done

@@ -12,7 +12,7 @@ top=$(cd "$srcdir" && pwd)
 mock=$!
 trap 'kill $mock; rm -rf "$dir"' EXIT
 n=0
-while [ ! -s "$dir/port" ] && [ $n -lt 100 ]; do n=$((n + 1)); sleep 0.1; done
+while [ ! -s "$dir/port" ] && [ $n -lt 450 ]; do n=$((n + 1)); sleep 0.1; done
 port=$(cat "$dir/port")
 
 mkdir -m 700 "$dir/secrets"

@@ -149,7 +149,7 @@ main(int argc, char **argv)
 		puts("fault points are not compiled in (--enable-inject)");
 		return 77;
 	}
-	suite_lease_s = 2;
+	suite_lease_s = RIG_SHORT_LEASE_S;
 	return suite_run(argc, argv, "deadman", tests, SUITE_COUNT(tests),
 	    60);
 }

@@ -39,6 +39,7 @@ run_until_busy(int hosts)
 static void
 wait_all(int64_t count)
 {
+	forget_lift_barrier();
 	forget_wait_all(count);
 	ck_assert_int_eq(rig_sql_int(rig, "SELECT count(*) FROM "
 	    "payonce.incarnation WHERE why = 'timeline' AND lifted_at IS NOT "
@@ -131,7 +132,6 @@ main(int argc, char **argv)
 	    test_lagging_without_wal_functions };
 
 	suite_before = "pg-standby close";
-	suite_lease_s = 2;
 	return suite_run(argc, argv, "failover", tests, SUITE_COUNT(tests),
 	    120);
 }

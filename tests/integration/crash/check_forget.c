@@ -53,6 +53,7 @@ START_TEST(test_supervisor_lives)
 	save_with_queue(1);
 	rig_wait_posts(rig, 0, FORGET_TASKS / 3, 20000);
 	restore();
+	forget_lift_barrier();
 	forget_wait_all(FORGET_TASKS);
 	/* noted by us; where that answer was lost, it reads like another's */
 	ck_assert_int_eq(rig_count_log(rig, "applying all receipts before "
@@ -77,6 +78,7 @@ START_TEST(test_everything_is_forgotten)
 	save_with_queue(1);
 	wait_succeeded();
 	restore();
+	forget_lift_barrier();
 	wait_succeeded();
 	ck_assert_int_eq(rig_sql_int(rig, "SELECT count(DISTINCT task_id) "
 	    "FROM payonce.task_event WHERE reason = 'receipt_recollected'"),
@@ -107,6 +109,7 @@ START_TEST(test_many_are_forgotten)
 	forget_signal_host(SIGKILL);
 	restore();
 	rig_start(rig);
+	forget_lift_barrier();
 	rig_wait_sql(rig, 60000, "SELECT bool_and(status IN ('SUCCEEDED', "
 	    "'OUTCOME_UNKNOWN')) FROM payonce.generation_task");
 	forget_check_charges();
@@ -132,6 +135,7 @@ START_TEST(test_base_backup)
 	rig_pg_ctl(rig, "kill");
 	rig_pg_ctl(rig, "start");	/* restore stops it again */
 	restore();
+	forget_lift_barrier();
 	forget_wait_all(FORGET_TASKS);
 	ck_assert_int_eq(rig_sql_int(rig, "SELECT count(*) FROM "
 	    "payonce.incarnation WHERE why = 'went_back'"), 1);
@@ -146,6 +150,7 @@ START_TEST(test_supervisor_killed)
 	rig_kill(rig);
 	restore();
 	rig_start(rig);
+	forget_lift_barrier();
 	forget_wait_all(FORGET_TASKS);
 }
 END_TEST
@@ -161,6 +166,7 @@ START_TEST(test_another_host_waits)
 	ck_assert_ptr_nonnull(strstr(suite_cli("status", NULL), rig_printf(
 	    "%s, seen ", rig_sql(rig, "SELECT owner FROM payonce.awaited"))));
 	rig_start_host(rig, 0);
+	forget_lift_barrier();
 	forget_wait_all(FORGET_TASKS + 1);
 }
 END_TEST
@@ -208,11 +214,11 @@ restore_behind_the_number(void)
 	restore();
 	ck_assert_str_eq(rig_sql(rig, host_knows, rig->hosts[0].state_dir, 0LL),
 	    "t");
-	/* forgotten tasks are claimed again after one lease */
-	rig->lease_s = 2;
+	rig->lease_s = 10;
 	rig_write_conf(rig, 0);
 	rig_start(rig);
 	release();
+	forget_lift_barrier();
 }
 
 /* Receipts with a result end their tasks before the new history is noted. */
@@ -264,7 +270,6 @@ START_TEST(test_replay_before_reaping)
 	pid_t worker = 0;
 
 	rig->lenient_log = true;
-	rig->lease_s = 6;
 	rig_start(rig);
 	rig_inject(rig, "submit.before_mark", "stop");
 	task = rig_enqueue(rig, "image", NULL);
@@ -283,6 +288,7 @@ START_TEST(test_replay_before_reaping)
 	rig_wait_sql(rig, 20000, "SELECT count(*) = 1 FROM payonce.host h JOIN "
 	    "payonce.incarnation i ON i.id = h.reported AND why = 'timeline'");
 	(void)kill(worker, SIGKILL);	/* the supervisor may have done so */
+	forget_lift_barrier();
 	rig_wait_status(rig, task, "SUCCEEDED", 30000);
 	ck_assert_int_eq(rig_count_charges(rig, 0), 1);
 }
@@ -295,6 +301,7 @@ waive(const char *more)
 
 	(void)rig_sql(rig, "SELECT payonce.waive('%s', 'ann', 'burnt'%s)",
 	    owner, more);
+	forget_lift_barrier();
 }
 
 /* B31: what the lost host may have bought is parked, whatever it was. */
@@ -323,7 +330,7 @@ END_TEST
 /* It is gone for good and has bought nothing that the copy forgot. */
 START_TEST(test_waived_unsent)
 {
-	int64_t old;
+	int64_t old, saved;
 
 	rig->lenient_log = true;
 	forget_know(2);
@@ -331,15 +338,16 @@ START_TEST(test_waived_unsent)
 	rig_pg_ctl(rig, "save");
 	PQreset(rig->db);
 	(void)rig_sql(rig, "SELECT payonce.hold('image', 'ann', 'later')");
+	saved = rig_sql_int(rig, "SELECT max(beacon) FROM payonce.host");
 	rig_start_host(rig, 0);
-	rig_wait_sql(rig, 20000, "SELECT max(beacon) > 3 FROM payonce.host");
+	rig_wait_sql(rig, 20000, "SELECT max(beacon) > %lld FROM payonce.host",
+	    (long long)saved + 1);
 	restore();
-	rig_wait_sql(rig, 20000, "SELECT count(*) = 1 FROM payonce.awaited");
-	forget_wait_leases();
-	ck_assert_int_eq(rig_count_posts(rig, 0), 0);
+	forget_check_barrier();
+	ck_assert_int_eq(rig_count_posts(rig, old), 0);
 	waive(", unsent => true");
 	rig_wait_status(rig, old, "SUCCEEDED", 20000);
-	ck_assert_int_eq(rig_count_charges(rig, 0), 1);
+	ck_assert_int_eq(rig_count_charges(rig, old), 1);
 }
 END_TEST
 
@@ -353,6 +361,5 @@ main(int argc, char **argv)
 	    test_younger_copy_in_flight, test_replay_before_reaping,
 	    test_b31_waived, test_waived_unsent };
 
-	suite_lease_s = 2;
 	return suite_run(argc, argv, "forget", tests, SUITE_COUNT(tests), 120);
 }

@@ -23,15 +23,17 @@ START_TEST(test_supervisor_killed)
 {
 	int i;
 
-	rig->lease_s = 2;
+	rig->lease_s = RIG_SHORT_LEASE_S;
 	rig->lenient_log = true;
 	rig_start(rig);
 	for (i = 0; i < MANY; i++)
 		(void)rig_enqueue(rig, "image", "{\"mock\": {\"delay_ms\": "
-		    "5000}}");
+		    "900000}}");
 	rig_wait_posts(rig, 0, MANY, 10000);
 	rig_kill(rig);
 	rig_start(rig);
+	rig_pause_ms(2 * rig->lease_s * 1000);	/* the delay under test */
+	rig_answer(rig);
 	rig_wait_sql(rig, 20000, "SELECT count(*) = %d FROM "
 	    "payonce.generation_task WHERE status = 'SUCCEEDED'", MANY);
 	ck_assert_int_eq(rig_sql_int(rig, "SELECT count(*) FROM "
@@ -215,7 +217,7 @@ receipts_file(int hours)
 /* What is beyond receipt_retention goes, by itself. */
 START_TEST(test_old_ones_go)
 {
-	int64_t end = rig_now_ms() + 10000;
+	int64_t end = rig_deadline(10000);
 	char *old, *young;
 
 	rig->kinds = "receipt_retention = 7200\n" KIND_FAL("image", 1, "");

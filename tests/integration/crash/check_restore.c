@@ -65,14 +65,9 @@ restore_dump(void)
 
 /* Nothing old is bought, but a new task is. */
 static void
-restore_check_barrier(int64_t *ret_new)
+restore_check_barrier(void)
 {
-	int posts = rig_count_posts(rig, 0);
-
-	*ret_new = rig_enqueue(rig, "image", NULL);
-	rig_wait_status(rig, *ret_new, "SUCCEEDED", 20000);
-	forget_wait_leases();
-	ck_assert_int_eq(rig_count_posts(rig, 0), posts + 1);
+	forget_check_barrier();
 	ck_assert_int_eq(rig_sql_int(rig, "SELECT count(*) FROM "
 	    "payonce.generation_task WHERE status = 'PENDING'"), TASKS);
 	ck_assert_str_eq(rig_sql(rig, "SELECT why FROM payonce.incarnation "
@@ -82,13 +77,12 @@ restore_check_barrier(int64_t *ret_new)
 /* Who never saw it comes first; who paid has the receipts, and is awaited. */
 START_TEST(test_new_host_first)
 {
-	int64_t task;
-
 	restore_prepare(true);
 	restore_dump();
 	rig_start_host(rig, 1);
-	restore_check_barrier(&task);
+	restore_check_barrier();
 	rig_start_host(rig, 0);
+	forget_lift_barrier();
 	rig_wait_sql(rig, 20000, "SELECT count(*) = %d FROM "
 	    "payonce.generation_task WHERE status = 'SUCCEEDED'", TASKS + 1);
 	ck_assert_int_eq(rig_count_posts(rig, 0), TASKS + 1);
@@ -121,13 +115,12 @@ restore_forget_receipts(void)
 START_TEST(test_older_than_the_receipts)
 {
 	char *out;
-	int64_t task;
 
 	restore_prepare(true);
 	restore_forget_receipts();
 	restore_dump();
 	rig_start(rig);
-	restore_check_barrier(&task);
+	restore_check_barrier();
 	rig_wait_log(rig, 1000, "older than the receipts that are kept");
 	out = suite_cli("status", NULL);
 	ck_assert_msg(strstr(out, "nobody knows what was paid") != NULL &&
@@ -135,7 +128,7 @@ START_TEST(test_older_than_the_receipts)
 	    strstr(out, "no host") == NULL, "payonce status: %s", out);
 	ck_assert_int_eq(rig_sql_int(rig, "SELECT parked FROM payonce.waive("
 	    "'removed-receipts', 'ann', 'yesterday''s dump')"), TASKS);
-	forget_wait_leases();
+	forget_lift_barrier();
 	ck_assert_int_eq(rig_count_posts(rig, 0), TASKS + 1);
 	ck_assert_int_eq(rig_sql_int(rig, "SELECT count(*) FROM "
 	    "payonce.generation_task WHERE status = 'OUTCOME_UNKNOWN'"),
@@ -146,15 +139,14 @@ END_TEST
 /* Nothing was sent since: a person says so, and they run. */
 START_TEST(test_nothing_was_sent)
 {
-	int64_t task;
-
 	restore_prepare(false);
 	restore_forget_receipts();
 	restore_dump();
 	rig_start(rig);
-	restore_check_barrier(&task);
+	restore_check_barrier();
 	(void)rig_sql(rig, "SELECT payonce.waive('removed-receipts', 'ann', "
 	    "'the dashboard is empty', unsent => true)");
+	forget_lift_barrier();
 	rig_wait_sql(rig, 20000, "SELECT count(*) = %d FROM "
 	    "payonce.generation_task WHERE status = 'SUCCEEDED'", TASKS + 1);
 	ck_assert_int_eq(rig_count_posts(rig, 0), TASKS + 1);
@@ -200,6 +192,7 @@ START_TEST(test_retired_is_not_awaited)
 	dump_waiting_tasks();
 	restore_dump();
 	rig_start_host(rig, 1);
+	forget_lift_barrier();
 	check_bought_once();
 }
 END_TEST
@@ -215,19 +208,18 @@ START_TEST(test_return_is_forgotten)
 	restore_dump();
 	rig_start(rig);
 	rig_start_host(rig, 1);
+	forget_lift_barrier();
 	check_bought_once();
 }
 END_TEST
 
 START_TEST(test_returned_is_awaited)
 {
-	int64_t task;
-
 	retire();
 	restore_prepare(false);
 	restore_dump();
 	rig_start_host(rig, 1);
-	restore_check_barrier(&task);
+	restore_check_barrier();
 }
 END_TEST
 
@@ -239,7 +231,6 @@ main(int argc, char **argv)
 	    test_retired_is_not_awaited, test_return_is_forgotten,
 	    test_returned_is_awaited };
 
-	suite_lease_s = 2;
 	return suite_run(argc, argv, "restore", tests, SUITE_COUNT(tests),
 	    90);
 }

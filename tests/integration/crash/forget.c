@@ -8,6 +8,9 @@
 #include <signal.h>
 
 #define WORKERS_MAX	64
+/* Ends the barrier's lease.  Each host that connects sets it again. */
+#define EXPIRE	"UPDATE payonce.incarnation SET lease_s = 0 " \
+		"WHERE lease_s > 0 AND why <> 'first'; "
 
 void
 forget_know(int hosts)
@@ -95,25 +98,30 @@ forget_wait_all(int64_t count)
 }
 
 void
-forget_wait_leases(void)
+forget_lift_barrier(void)
 {
-	/* by then the barrier may be lifted */
-	rig_wait_sql(rig, 20000, "SELECT bool_and(lifted_at IS NOT NULL OR "
-	    "noted_at + 2 * lease_s * interval '1 s' < clock_timestamp()) "
-	    "FROM payonce.incarnation");
+	rig_wait_sql(rig, 60000, EXPIRE "SELECT why <> 'first' AND "
+	    "lifted_at IS NOT NULL FROM payonce.incarnation "
+	    "ORDER BY n DESC LIMIT 1");
+}
+
+void
+forget_check_barrier(void)
+{
+	const int posts = rig_count_posts(rig, 0);
+
+	rig_wait_sql(rig, 20000, "SELECT count(*) = 1 FROM payonce.awaited");
+	(void)rig_sql(rig, EXPIRE "NOTIFY payonce_new, '*'");
+	rig_wait_status(rig, rig_enqueue(rig, "image", NULL), "SUCCEEDED",
+	    20000);
+	ck_assert_int_gt(rig_sql_int(rig, "SELECT payonce.barrier_floor()"), 0);
+	ck_assert_int_eq(rig_count_posts(rig, 0), posts + 1);
 }
 
 void
 forget_host_waits(int timeout_ms)
 {
-	int64_t fresh;
-	int posts;
-
 	rig_wait_sql(rig, timeout_ms, "SELECT count(*) = 1 FROM "
 	    "payonce.awaited");
-	posts = rig_count_posts(rig, 0);
-	fresh = rig_enqueue(rig, "image", NULL);
-	rig_wait_status(rig, fresh, "SUCCEEDED", 20000);
-	forget_wait_leases();
-	ck_assert_int_eq(rig_count_posts(rig, 0), posts + 1);
+	forget_check_barrier();
 }

@@ -25,11 +25,19 @@ void	forget_signal_host(int sig);
 void	forget_wait_all(int64_t count);
 /*
  * forget_host_waits(): host 0 is dead and the database has forgotten what it
- * bought.  Host 1 notices in time, and claims a new task and no old one for
- * longer than a lease.
+ * bought.  Host 1 notices in time, and claims a new task and no old one,
+ * even after the barrier's lease.
  */
 void	forget_host_waits(int timeout_ms);
-/* Nothing old may be claimed for two leases. */
-void	forget_wait_leases(void);
+/*
+ * forget_lift_barrier() expires the lease of the new history's barrier, and
+ * waits until the known hosts have reported and the barrier is down.
+ */
+void	forget_lift_barrier(void);
+/*
+ * forget_check_barrier() expires that lease while a host is awaited.  A new
+ * task must then be bought, and none of the old ones ahead of it in the queue.
+ */
+void	forget_check_barrier(void);
 
 #endif

@@ -257,7 +257,7 @@ tls_serve(const char *name, const char *certificate, bool is_web,
 static int
 tls_port(const char *out)
 {
-	int64_t port = 0, end = rig_now_ms() + 10000;
+	int64_t port = 0, end = rig_deadline(10000);
 	char line[64] = "";
 	const char *colon;
 	FILE *f;

@@ -95,7 +95,7 @@ START_TEST(test_unreached)
 	    "some-key\n", 0600);
 	rig_start(rig);
 	(void)rig_enqueue(rig, "nobody", NULL);
-	end = rig_now_ms() + 40000;
+	end = rig_deadline(40000);
 	back_wait_event("nobody", "paused", "unreached");
 	/* it waits longer each time, so one of the looks falls into a pause */
 	do {

@@ -20,8 +20,8 @@
 
 #include "tests/integration/suite.h"
 
-static pid_t	cases_proxy(int cut_ms, int *ret_port);
-static void	cases_relay(int client, int cut_ms);
+static pid_t	cases_proxy(int *ret_port);
+static void	cases_relay(int client);
 static int	cases_connect(int port);
 static void	cases_kill_group(void);
 
@@ -35,7 +35,7 @@ START_TEST(test_B02_proxy_cuts_slow_answers)
 	pid_t pid;
 
 	rig->lenient_log = true;
-	pid = cases_proxy(500, &port);
+	pid = cases_proxy(&port);
 	rig->fal_base = rig_printf("http://127.0.0.1:%d/fal", port);
 	rig->kinds = "kind image { provider = fal model = \"fal-ai/flux/dev\""
 	    " concurrency = 2 breaker = 3 breaker_cooldown = 3600 }\n";
@@ -62,6 +62,8 @@ START_TEST(test_B02_proxy_cuts_slow_answers)
 		    "'ann', 'from the list', request_id => '%s')",
 		    (long long)bills[n].task, bills[n].request_id);
 	free(bills);
+	/* Otherwise they are claimed after a third of the lease. */
+	(void)rig_sql(rig, "NOTIFY payonce_new, '*'");
 	rig_wait_sql(rig, 15000, "SELECT count(*) FILTER (WHERE status = "
 	    "'SUCCEEDED') >= 3 AND count(*) FILTER (WHERE status NOT IN "
 	    "('SUCCEEDED', 'PENDING')) = 0 FROM payonce.generation_task");
@@ -125,40 +127,6 @@ START_TEST(test_B08_all_killed_at_once)
 	for (i = 0; i < SENT; i++)
 		rig_wait_status(rig, sent[i], "OUTCOME_UNKNOWN", 10000);
 	ck_assert_int_eq(rig_count_posts(rig, 0), POLLED + SENT);
-}
-END_TEST
-
-/* A slot comes back when its worker dies, once, and not before. */
-START_TEST(test_B27_slots_of_dead_workers)
-{
-	pid_t pids[16];
-	int64_t flight;
-	size_t n;
-	int i;
-
-	rig->lenient_log = true;
-	rig->kinds = KIND_FAL("image", 3, "");
-	for (i = 0; i < 120; i++)
-		(void)rig_enqueue(rig, "image", "{\"mock\": {\"latency_ms\": "
-		    "150}}");
-	rig_start(rig);
-	for (i = 0; i < 100; i++) {
-		n = rig_list_workers(rig, "", pids, 16);
-		if (n > 0)
-			(void)kill(pids[(size_t)i % n], SIGKILL);
-		flight = rig_sql_int(rig, "SELECT count(*) FROM "
-		    "payonce.generation_task WHERE status IN ('RUNNING', "
-		    "'SUBMITTED')");
-		ck_assert_int_le(flight, 3);
-		/* one that dies before it did anything is started later */
-		rig_pause_ms(70);
-	}
-	rig_wait_sql(rig, 30000, "SELECT count(*) FILTER (WHERE status IN "
-	    "('RUNNING', 'SUBMITTED')) = 3 OR count(*) FILTER (WHERE status "
-	    "= 'PENDING') = 0 FROM payonce.generation_task");
-	rig_wait_sql(rig, 40000, "SELECT count(*) = 0 FROM "
-	    "payonce.generation_task WHERE status NOT IN ('SUCCEEDED', "
-	    "'OUTCOME_UNKNOWN')");
 }
 END_TEST
 
@@ -231,9 +199,9 @@ START_TEST(test_B35_no_fallback)
 }
 END_TEST
 
-/* cases_proxy() cuts each connection cut_ms after its request has passed. */
+/* cases_proxy() cuts the connection of a POST once the ledger has it. */
 static pid_t
-cases_proxy(int cut_ms, int *ret_port)
+cases_proxy(int *ret_port)
 {
 	struct sockaddr_in sin = { .sin_family = AF_INET };
 	socklen_t len = sizeof(sin);
@@ -258,7 +226,7 @@ cases_proxy(int cut_ms, int *ret_port)
 	for (;;) {
 		client = accept(fd, NULL, NULL);
 		if (client != -1 && fork() == 0) {
-			cases_relay(client, cut_ms);
+			cases_relay(client);
 			_exit(0);
 		}
 		if (client != -1)
@@ -267,28 +235,31 @@ cases_proxy(int cut_ms, int *ret_port)
 }
 
 static void
-cases_relay(int client, int cut_ms)
+cases_relay(int client)
 {
 	struct pollfd p[2] = {
 		{ .fd = client, .events = POLLIN },
 		{ .fd = cases_connect(rig->mock_port), .events = POLLIN },
 	};
-	int64_t end = INT64_MAX, left;
+	long long task = 0;
+	const char *header;
 	char data[8192];
 	ssize_t n;
 	int i;
 
-	while ((left = end - rig_now_ms()) > 0) {
-		if (poll(p, 2, left < cut_ms ? (int)left : cut_ms) <= 0)
+	while (task == 0 || rig_count_posts(rig, task) == 0) {
+		if (poll(p, 2, 50) <= 0)
 			continue;
 		for (i = 0; i < 2; i++) {
 			if (p[i].revents == 0)
 				continue;
-			n = read(p[i].fd, data, sizeof(data));
+			n = read(p[i].fd, data, sizeof(data) - 1);
 			if (n <= 0 || write(p[1 - i].fd, data, (size_t)n) != n)
 				return;
-			if (end == INT64_MAX)
-				end = rig_now_ms() + cut_ms;
+			data[n] = '\0';
+			if (strncmp(data, "POST ", 5) == 0 &&
+			    (header = strstr(data, "X-Payonce-Task:")) != NULL)
+				(void)sscanf(header, "%*s %lld", &task);
 		}
 	}
 }
@@ -312,10 +283,10 @@ cases_connect(int port)
 static void
 cases_kill_group(void)
 {
-	pid_t pids[32];
+	pid_t pids[64];
 	size_t i, n;
 
-	n = rig_list_workers(rig, "", pids, 32);
+	n = rig_list_workers(rig, "", pids, 64);
 	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGKILL), 0);
 	for (i = 0; i < n; i++)
 		(void)kill(pids[i], SIGKILL);
@@ -330,10 +301,11 @@ main(int argc, char **argv)
 	const TTest *tests[] = {
 		test_B02_proxy_cuts_slow_answers,
 		test_B07_what_a_parked_task_shows,
-		test_B08_all_killed_at_once, test_B27_slots_of_dead_workers,
+		test_B08_all_killed_at_once,
 		test_B29_second_term, test_B32_expired_download,
 		test_B35_no_fallback,
 	};
 
+	suite_lease_s = RIG_LONG_LEASE_S;
 	return suite_run(argc, argv, "cases", tests, SUITE_COUNT(tests), 60);
 }

@@ -33,12 +33,13 @@ START_TEST(test_roles)
 	rig_start(rig);
 	(void)rig_enqueue(rig, "render", "{\"do\": \"hang\"}");
 	(void)rig_enqueue(rig, "image", "{\"mock\": {\"never\": true}}");
-	(void)rig_enqueue(rig, "image", "{\"mock\": {\"delay_ms\": 3000}}");
+	(void)rig_enqueue(rig, "image", "{\"mock\": {\"delay_ms\": 900000}}");
 	rig_wait_posts(rig, 0, 2, 10000);
 	rig_wait_sql(rig, 10000, "SELECT count(*) = 1 FROM "
 	    "payonce.generation_task WHERE status = 'SUBMITTED'");
 	for (i = 0; i < 3; i++)
 		confine_check(rig_wait_worker(rig, roles[i], 5000));
+	rig_answer(rig);
 	(void)rig_sql(rig, "SELECT payonce.cancel(id) FROM "
 	    "payonce.generation_task WHERE kind = 'render'");
 }

@@ -17,7 +17,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/num.h"
 #include "common/process/control.h"
 #include "tests/integration/suite.h"
 
@@ -32,8 +31,6 @@ static char	*control_hear(int fd);
 static char	*control_path(void);
 static void	 control_check_mode(const char *name, mode_t, bool is_theirs);
 static void	 control_broken_file(void);
-static rlim_t	 control_free_fd(void);
-static int64_t	 control_cpu_ms(void);
 
 static bool
 matches(const char *text, const char *regex)
@@ -56,7 +53,7 @@ expect(const char *text, const char *regex)
 
 START_TEST(test_state)
 {
-	int64_t until = rig_now_ms() + 20000;
+	int64_t until = rig_deadline(20000);
 	char *out;
 
 	rig_start(rig);
@@ -432,56 +429,31 @@ control_broken_file(void)
 	rig_write_conf(rig, 0);
 }
 
-/* The number that payonced's next descriptor gets. */
-static rlim_t
-control_free_fd(void)
-{
-	char target[8];		/* cut is fine */
-	rlim_t n = 0;
-
-	while (readlink(rig_printf("/proc/%d/fd/%lu", (int)rig->hosts[0].pid,
-	    (unsigned long)n), target, sizeof(target)) != -1)
-		n++;
-	return n;
-}
-
-static int64_t
-control_cpu_ms(void)
-{
-	char *out = NULL;
-	int64_t ms = 0;
-
-	ck_assert_int_eq(rig_run(rig, (const char *const[]){ "sh", "-c",
-	    rig_printf("cut -d')' -f2 /proc/%d/stat | awk '{ print ($12 + $13)"
-	    " * 10 }'", (int)rig->hosts[0].pid), NULL }, &out), 0);
-	out[strcspn(out, "\n")] = '\0';
-	ck_assert_int_eq(num_parse_i64(out, 0, INT64_MAX, &ms), 0);
-	free(out);
-	return ms;
-}
-
 /* Without a descriptor for a caller payonced does not spin, and asks later. */
 START_TEST(test_no_descriptors)
 {
 	struct rlimit was, few;
-	int64_t cpu_ms;
-	int fd;
+	int64_t start, end = rig_deadline(0);
+	int fd, failures, polls = 0;
 
 	rig->lenient_log = true;
 	rig_start(rig);
 	ck_assert_int_eq(prlimit(rig->hosts[0].pid, RLIMIT_NOFILE, NULL,
 	    &was), 0);
 	few = was;
-	few.rlim_cur = control_free_fd();
+	few.rlim_cur = STDERR_FILENO + 1;
 	ck_assert_int_eq(prlimit(rig->hosts[0].pid, RLIMIT_NOFILE, &few,
 	    NULL), 0);
+	start = rig_now_ms();
 	fd = control_connect();
-	cpu_ms = control_cpu_ms();
-	rig_pause_ms(2000);	/* what is measured */
-	cpu_ms = control_cpu_ms() - cpu_ms;
+	while ((failures = rig_count_log(rig, "cannot accept")) < 2) {
+		ck_assert_int_lt(rig_now_ms(), end);
+		rig_backoff(&polls);
+	}
+	/* It calls accept() at most once a second. */
+	ck_assert_int_le(failures, 1 + (rig_now_ms() - start) / 1000);
 	ck_assert_int_eq(prlimit(rig->hosts[0].pid, RLIMIT_NOFILE, &was,
 	    NULL), 0);
-	ck_assert_int_lt(cpu_ms, 300);
 	ck_assert_int_eq(send(fd, "state\n", 6, MSG_NOSIGNAL), 6);
 	expect(control_hear(fd), "^ready, owner ");
 	(void)close(fd);

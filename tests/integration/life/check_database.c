@@ -66,7 +66,7 @@ START_TEST(test_away_for_three_leases)
 	int64_t sent, unsent;
 	pid_t worker = 0;
 
-	rig->lease_s = 2;
+	rig->lease_s = RIG_SHORT_LEASE_S;
 	rig->lenient_log = true;
 	rig_start(rig);
 	sent = rig_enqueue(rig, "pred", "{\"mock\": {\"delay_ms\": 900000}}");
@@ -110,9 +110,10 @@ START_TEST(test_answer_refused)
 
 	rig->lenient_log = true;
 	rig_start(rig);
-	task = rig_enqueue(rig, "image", "{\"mock\": {\"delay_ms\": 500}}");
+	task = rig_enqueue(rig, "image", "{\"mock\": {\"delay_ms\": 900000}}");
 	rig_wait_posts(rig, task, 1, 10000);
 	database_refuse_id(task);
+	rig_answer(rig);
 	rig_wait_status(rig, task, "OUTCOME_UNKNOWN", 20000);
 	ck_assert_str_eq(rig_reason(rig, task), "unstorable");
 	/* not among those that go after receipt_retention */
@@ -136,7 +137,6 @@ START_TEST(test_unsafe_meanwhile)
 	int64_t first, task;
 	pid_t worker = 0;
 
-	rig->lease_s = 2;
 	rig->lenient_log = true;
 	rig_start(rig);
 	if (rig_has_inject())
@@ -155,7 +155,7 @@ START_TEST(test_unsafe_meanwhile)
 	if (worker != 0)
 		(void)kill(worker, SIGCONT);	/* its lease may be over */
 	task = rig_enqueue(rig, "image", NULL);
-	rig_pause_ms(2 * rig->lease_s * 1000);	/* time to claim it */
+	rig_pause_ms(4000);	/* time to claim it */
 	ck_assert_str_eq(rig_status(rig, task), "PENDING");
 	if (rig_has_inject())
 		ck_assert_int_eq(rig_count_posts(rig, 0), 0);
@@ -174,14 +174,14 @@ START_TEST(test_one_receipt_refused)
 	int64_t tasks[3];
 	size_t i;
 
-	rig->lease_s = 2;
 	rig->lenient_log = true;
 	rig_start(rig);
 	for (i = 0; i < SUITE_COUNT(tasks); i++)
 		tasks[i] = rig_enqueue(rig, "image",
-		    "{\"mock\": {\"delay_ms\": 1000}}");
+		    "{\"mock\": {\"delay_ms\": 900000}}");
 	rig_wait_posts(rig, 0, 3, 10000);
 	rig_kill(rig);
+	rig_answer(rig);
 	for (i = 0; i < SUITE_COUNT(tasks); i++)
 		while (!rig_has_receipt(rig, tasks[i], 1, "\"submitted\""))
 			rig_pause_ms(20);
@@ -251,18 +251,20 @@ START_TEST(test_host_lost)
 	pid_t pids[64];
 	size_t i, n;
 
-	rig->lease_s = 2;
 	rig->lenient_log = true;
 	rig_start_host(rig, 0);
-	for (i = 0; i < 8; i++)
+	for (i = 0; i < 4; i++)
 		(void)rig_enqueue(rig, "image", "{\"mock\": {\"latency_ms\": "
-		    "1500}}");
+		    "900000}}");
 	rig_wait_sql(rig, 10000, "SELECT count(*) >= 4 FROM "
 	    "payonce.generation_task WHERE status = 'SUBMITTED'");
+	database_enqueue("image", 4);
 	n = rig_list_workers(rig, "", pids, 64);
 	rig_kill(rig);
 	for (i = 0; i < n; i++)
 		(void)kill(pids[i], SIGKILL);	/* it may have left by now */
+	rig_expire_leases(rig);
+	rig_finish(rig);
 	rig_start_host(rig, 1);
 	rig_wait_sql(rig, 30000, "SELECT count(*) = 0 FROM "
 	    "payonce.generation_task WHERE status IN ('PENDING', 'RUNNING', "
@@ -279,7 +281,6 @@ START_TEST(test_two_starts_at_once)
 	enum { ROUNDS = 20, TASKS = 6 };
 	int i, round;
 
-	rig->lease_s = 2;
 	rig->lenient_log = true;
 	/* some are claimed by one dead payonced after the other */
 	rig->kinds = KIND_FAL("image", 4, "max_requeues = 99");
@@ -293,6 +294,7 @@ START_TEST(test_two_starts_at_once)
 			(void)rig_wait_exit(rig, i, 5000);
 		}
 	}
+	rig_expire_leases(rig);
 	rig_start_host(rig, 0);
 	rig_start_host(rig, 1);
 	rig_wait_sql(rig, 40000, "SELECT count(*) = %d FROM "
@@ -331,7 +333,7 @@ START_TEST(test_given_up_statement_ends)
 	other = pgtest_connect(rig->db);
 	pgtest_exec(other, "BEGIN; LOCK TABLE payonce.host_lease");
 	rig_wait_log(rig, 50000, "no reply in time");
-	end = rig_now_ms() + 5000;
+	end = rig_deadline(5000);
 	while (rig_sql_int(rig, "SELECT count(*) FROM pg_stat_activity WHERE "
 	    "wait_event_type = 'Lock' AND clock_timestamp() - query_start > "
 	    "interval '29 s'") > 0) {

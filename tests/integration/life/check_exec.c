@@ -236,7 +236,7 @@ static int64_t
 job_run_tree(pid_t pids[TREE_PIDS], pid_t *ret_worker)
 {
 	char *log = job_log();
-	int64_t end = rig_now_ms() + 10000;
+	int64_t end = rig_deadline(10000);
 	int64_t task;
 
 	task = job_run(rig_printf("\"do\": \"tree\", \"log\": \"%s\"", log));

@@ -191,8 +191,10 @@ END_TEST
  */
 START_TEST(test_host_stood_still)
 {
-	pid_t pid = late_answer();
+	pid_t pid;
 
+	rig->lease_s = RIG_SHORT_LEASE_S;
+	pid = late_answer();
 	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGSTOP), 0);
 	ck_assert_int_eq(kill(pid, SIGKILL), 0);
 	rig_start_host(rig, 1);
@@ -303,7 +305,7 @@ START_TEST(test_result_stays_with_its_files)
 	size_t i;
 	pid_t pid;
 
-	rig->lease_s = 2;
+	rig->lease_s = RIG_LONG_LEASE_S;
 	rig->lenient_log = true;
 	rig->kinds = KIND_PICTURE("");
 	for (i = 0; i < SUITE_COUNT(points); i++) {
@@ -316,6 +318,7 @@ START_TEST(test_result_stays_with_its_files)
 		rig_kill(rig);
 		(void)kill(pid, SIGKILL);
 		rig_wait_gone(rig, pid, 5000);
+		rig_expire_leases(rig);
 		rig_start_host(rig, 1);
 		if (strcmp(points[i], "submit.receipt") == 0)
 			rig_wait_status(rig, task, "OUTCOME_UNKNOWN", 20000);
@@ -464,7 +467,7 @@ hosts_cut(int sig)
 	int h;
 
 	cut_tasks = 0;
-	rig->lease_s = 2;
+	rig->lease_s = RIG_SHORT_LEASE_S;
 	if (!hosts_isolate())
 		return;
 	rig->lenient_log = true;
@@ -622,7 +625,7 @@ hosts_wait_settled(void)
 static void
 hosts_check_parked(void)
 {
-	int64_t id, known, until = rig_now_ms() + 60000;
+	int64_t id, known, until = rig_deadline(60000);
 
 	do {
 		known = 0;
@@ -657,7 +660,6 @@ hosts_check(void)
 static pid_t
 late_answer(void)
 {
-	rig->lease_s = 2;
 	rig->lenient_log = true;
 	rig->kinds = KIND_FAL("image", 2, "timeout = 5");
 	rig_start(rig);
@@ -676,6 +678,7 @@ late_die(void)
 	ck_assert_int_eq(kill(pid, SIGKILL), 0);
 	rig_wait_gone(rig, pid, 5000);
 	ck_assert(rig_has_receipt(rig, late_task, 1, "\"request_id\":"));
+	rig_expire_leases(rig);
 	rig_start_host(rig, 1);
 	rig_wait_status(rig, late_task, "OUTCOME_UNKNOWN", 20000);
 }

@@ -19,7 +19,6 @@
 static void
 lives_die_in_claim(void)
 {
-	rig->lease_s = 2;
 	rig->kinds = KIND_FAL("image", 2, "");
 	rig_start(rig);
 	(void)rig_sql(rig, "CREATE FUNCTION gate() RETURNS trigger LANGUAGE "
@@ -45,7 +44,7 @@ START_TEST(test_a_claim_outlives_its_supervisor)
 	rig_start(rig);
 	ck_assert_int_eq(rig_sql_int(rig, LIVE), 0);
 	(void)rig_sql(rig, "SELECT pg_advisory_unlock(" GATE ")");
-	end = rig_now_ms() + 30000;
+	end = rig_deadline(30000);
 	while (rig_sql_int(rig, "SELECT count(*) FROM payonce.generation_task "
 	    "WHERE status <> 'SUCCEEDED'") > 0) {
 		ck_assert_int_le(rig_sql_int(rig, LIVE), LIMIT);
@@ -111,11 +110,11 @@ END_TEST
 START_TEST(test_lost_sight)
 {
 	rig->kinds = KIND_FAL("image", 2, "");
-	rig->lease_s = 3;
+	rig->lease_s = RIG_SHORT_LEASE_S;
 	rig->lenient_log = true;
 	rig_start(rig);
-	(void)rig_enqueue(rig, "image", "{\"mock\": {\"delay_ms\": 2000, "
-	    "\"latency_ms\": 900000}}");
+	(void)rig_enqueue(rig, "image", "{\"mock\": "
+	    "{\"latency_ms\": 900000}}");
 	rig_wait_sql(rig, 20000, "SELECT count(*) = 1 FROM "
 	    "payonce.generation_task WHERE status = 'SUBMITTED'");
 	(void)rig_sql(rig, "UPDATE payonce.generation_task SET lease_token = "

@@ -64,10 +64,15 @@ START_TEST(test_stream_fails)
 	int64_t task[8];
 	size_t i;
 
+	rig->kinds = KIND_FAL("image", 8, "");
 	rig_start(rig);
 	for (i = 0; i < 8; i++)
 		task[i] = rig_enqueue(rig, "image", rig_printf("{\"mock\": "
-		    "{\"latency_ms\": 3000, \"stream\": [\"%s\"]}}", how[i]));
+		    "{\"latency_ms\": 900000, \"stream\": [\"%s\"]}}", how[i]));
+	rig_wait_posts(rig, 0, 8, 20000);
+	for (int polls = 0; asked_for("streams") < 8;)
+		rig_backoff(&polls);
+	rig_finish(rig);
 	for (i = 0; i < 8; i++)
 		rig_wait_status(rig, task[i], "SUCCEEDED", 20000);
 	/* libcurl repeats a GET whose connection was gone */

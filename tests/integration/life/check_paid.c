@@ -254,7 +254,7 @@ paid_wait_lost(int64_t task)
 static void
 paid_wait_polls(int64_t task, int count, int timeout_ms)
 {
-	int64_t end = rig_now_ms() + timeout_ms;
+	int64_t end = rig_deadline(timeout_ms);
 
 	rig_wait_posts(rig, task, 1, timeout_ms);
 	while (paid_count_polls(task) < count) {

@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -80,10 +81,11 @@ START_TEST(test_term_in_a_hurry)
 	rig_start(rig);
 	for (i = 0; i < 3; i++)
 		(void)rig_enqueue(rig, "image", "{\"mock\": {\"delay_ms\": "
-		    "4000}}");
+		    "900000}}");
 	rig_wait_sql(rig, 10000, "SELECT count(submit_started_at) = 3 FROM "
 	    "payonce.generation_task");
 	rig_stop(rig);
+	rig_answer(rig);
 	rig_start(rig);
 	rig_wait_sql(rig, 25000, "SELECT count(*) = 3 FROM "
 	    "payonce.generation_task WHERE status = 'SUCCEEDED'");
@@ -118,8 +120,7 @@ START_TEST(test_term_is_told)
 	rig_write_conf(rig, 0);
 	rig_start(rig);
 	(void)rig_enqueue(rig, "image", "{\"mock\": {\"delay_ms\": 4000}}");
-	rig_wait_sql(rig, 10000, "SELECT count(submit_started_at) = 1 FROM "
-	    "payonce.generation_task WHERE status = 'RUNNING'");
+	rig_wait_posts(rig, 0, 2, 10000);
 	rig_stop(rig);
 	signals_expect_status("  stopped ");
 	rig_start(rig);
@@ -177,16 +178,17 @@ START_TEST(test_stopped_poll_worker)
 	int64_t task;
 	pid_t pid;
 
-	rig->lease_s = 2;
+	rig->lease_s = RIG_SHORT_LEASE_S;
 	rig->lenient_log = true;
 	rig_start(rig);
 	task = rig_enqueue(rig, "image", "{\"mock\": {\"latency_ms\": "
-	    "400}}");
+	    "900000}}");
 	rig_wait_status(rig, task, "SUBMITTED", 10000);
 	/* its title: it has said HELLO, so its silence is measured */
 	pid = rig_wait_worker(rig, "image poll", 5000);
 	ck_assert_int_eq(kill(pid, SIGSTOP), 0);
 	rig_wait_gone(rig, pid, 10000);
+	rig_finish(rig);
 	rig_wait_status(rig, task, "SUCCEEDED", 10000);
 	ck_assert_int_eq(rig_count_posts(rig, task), 1);
 }
@@ -198,7 +200,7 @@ START_TEST(test_stopped_submit_worker)
 	int64_t task;
 	pid_t pid;
 
-	rig->lease_s = 2;
+	rig->lease_s = RIG_SHORT_LEASE_S;
 	rig->lenient_log = true;
 	rig_start(rig);
 	task = rig_enqueue(rig, "image", "{\"mock\": {\"submit\": \"hang\"}}");
@@ -219,17 +221,18 @@ START_TEST(test_stopped_supervisor)
 {
 	int64_t sent, polled;
 
-	rig->lease_s = 2;
+	rig->lease_s = RIG_SHORT_LEASE_S;
 	rig->lenient_log = true;
 	rig_start(rig);
 	polled = rig_enqueue(rig, "image", "{\"mock\": {\"latency_ms\": "
-	    "1000}}");
+	    "900000}}");
 	rig_wait_status(rig, polled, "SUBMITTED", 10000);
 	sent = rig_enqueue(rig, "image", "{\"mock\": {\"delay_ms\": "
-	    "800}}");
+	    "900000}}");
 	rig_wait_posts(rig, sent, 1, 10000);
 	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGSTOP), 0);
-	rig_pause_ms(5 * rig->lease_s * 1000 / 2);	/* the stop itself */
+	rig_finish(rig);
+	rig_pause_ms(2 * rig->lease_s * 1000);	/* the stop itself */
 	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGCONT), 0);
 	rig_wait_log(rig, 5000, "stalled for");
 	rig_wait_status(rig, sent, "SUCCEEDED", 15000);
@@ -270,10 +273,11 @@ START_TEST(test_term_to_newborn_worker)
 		return;
 	rig->lenient_log = true;
 	rig_start(rig);
-	rig_inject(rig, "worker.forked", "delay 300");
+	rig_inject(rig, "worker.forked", "stop");
 	task = rig_enqueue(rig, "image", NULL);
 	pid = rig_wait_taken(rig, "worker.forked", 10000);
 	ck_assert_int_eq(kill(pid, SIGTERM), 0);
+	(void)kill(pid, SIGCONT);
 	rig_wait_status(rig, task, "SUCCEEDED", 10000);
 	ck_assert_int_eq(rig_count_log(rig, "stopping: "), 0);
 }
@@ -313,43 +317,61 @@ START_TEST(test_more_descriptors)
 }
 END_TEST
 
-/* SIGHUP is signal 1, the lowest bit of a set as /proc prints it. */
-static bool
-has_hup(pid_t pid, const char *set)
+/* A slot comes back when its worker dies, once, and not before. */
+START_TEST(test_B27_slots_of_dead_workers)
 {
-	char line[128];
-	bool is_in = false;
-	FILE *f = fopen(rig_printf("/proc/%ld/status", (long)pid), "r");
+	pid_t pids[16];
+	int64_t flight;
+	size_t n;
+	int i;
 
-	while (f != NULL && fgets(line, sizeof(line), f) != NULL)
-		if (strncmp(line, set, strlen(set)) == 0)
-			is_in = strchr("13579bdf",
-			    line[strcspn(line, "\n") - 1]) != NULL;
-	if (f != NULL)
-		(void)fclose(f);
-	return is_in;
+	rig->lenient_log = true;
+	rig->kinds = KIND_FAL("image", 3, "");
+	for (i = 0; i < 120; i++)
+		(void)rig_enqueue(rig, "image", "{\"mock\": {\"latency_ms\": "
+		    "150}}");
+	rig_start(rig);
+	for (i = 0; i < 100; i++) {
+		n = rig_list_workers(rig, "", pids, 16);
+		if (n > 0)
+			(void)kill(pids[(size_t)i % n], SIGKILL);
+		flight = rig_sql_int(rig, "SELECT count(*) FROM "
+		    "payonce.generation_task WHERE status IN ('RUNNING', "
+		    "'SUBMITTED')");
+		ck_assert_int_le(flight, 3);
+		/* one that dies before it did anything is started later */
+		rig_pause_ms(70);
+	}
+	rig_wait_sql(rig, 30000, "SELECT count(*) FILTER (WHERE status IN "
+	    "('RUNNING', 'SUBMITTED')) = 3 OR count(*) FILTER (WHERE status "
+	    "= 'PENDING') = 0 FROM payonce.generation_task");
+	rig_wait_sql(rig, 40000, "SELECT count(*) = 0 FROM "
+	    "payonce.generation_task WHERE status NOT IN ('SUCCEEDED', "
+	    "'OUTCOME_UNKNOWN')");
 }
+END_TEST
 
 /* While it starts, a SIGHUP waits; it neither ends payonced nor is lost. */
 START_TEST(test_hup_at_start)
 {
-	bool was_blocked = false;
-	pid_t pid;
-	int tries;
+	const int64_t end = rig_deadline(0);
+	int fd, polls = 0;
 
-	for (tries = 0; tries < 50 && !was_blocked; tries++) {
-		rig_spawn_host(rig, 0);
-		pid = rig->hosts[0].pid;
-		while (!has_hup(pid, "SigCgt") && !was_blocked)
-			was_blocked = has_hup(pid, "SigBlk");
-		if (was_blocked)
-			ck_assert_int_eq(kill(pid, SIGHUP), 0);
-		rig_wait_ready(rig, 0, 10000);
-		if (was_blocked)
-			rig_wait_log(rig, 10000, "reloaded ");
-		rig_stop(rig);
+	rig_start(rig);
+	rig_stop(rig);
+	/* A file lease blocks payonced when it opens its configuration. */
+	(void)signal(SIGIO, SIG_IGN);
+	fd = open(rig->hosts[0].conf, O_RDONLY | O_CLOEXEC);
+	ck_assert_int_eq(fcntl(fd, F_SETLEASE, F_WRLCK), 0);
+	rig_spawn_host(rig, 0);
+	while (fcntl(fd, F_GETLEASE) == F_WRLCK) {
+		ck_assert_int_lt(rig_now_ms(), end);
+		rig_backoff(&polls);
 	}
-	ck_assert(was_blocked);
+	ck_assert_int_eq(kill(rig->hosts[0].pid, SIGHUP), 0);
+	ck_assert_int_eq(close(fd), 0);
+	rig_wait_ready(rig, 0, 10000);
+	rig_wait_log(rig, 10000, "reloaded ");
 }
 END_TEST
 
@@ -443,6 +465,7 @@ main(int argc, char **argv)
 		test_more_descriptors,
 		test_term_to_newborn_worker, test_damaged_receipt,
 		test_hup_at_start, test_hup_at_end,
+		test_B27_slots_of_dead_workers,
 	};
 
 	return suite_run(argc, argv, "signals", tests, SUITE_COUNT(tests), 60);

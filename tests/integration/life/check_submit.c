@@ -29,6 +29,7 @@ START_TEST(test_answer_after_many_leases)
 {
 	int64_t task;
 
+	rig->lease_s = RIG_SHORT_LEASE_S;
 	task = submit_run("\"delay_ms\": 7000");
 	rig_wait_status(rig, task, "SUCCEEDED", 20000);
 	ck_assert_int_eq(rig_count_posts(rig, task), 1);

@@ -33,7 +33,7 @@ pooler_start(struct rig *r, struct pooler *ret)
 	char *dir = rig_printf("%s/pooler", r->dir);
 	char *ini = rig_printf("%s/ini", dir);
 	const struct passwd *pw = NULL;
-	int64_t end = rig_now_ms() + 10000;
+	int64_t end = rig_deadline(10000);
 	PGconn *db;
 
 	if (access(POOLER, X_OK) == -1)

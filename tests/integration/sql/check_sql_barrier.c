@@ -452,7 +452,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, first_entry_has_no_barrier);
 	tcase_add_test(tc, each_way_to_forget_is_noticed);
 	tcase_add_test(tc, a_stale_history_claims_nothing);

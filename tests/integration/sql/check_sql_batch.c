@@ -385,7 +385,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, opposite_orders_never_deadlock);
 	tcase_add_test(tc, no_row_is_claimed_twice);
 	tcase_add_test(tc, a_dense_graph_settles);

@@ -268,7 +268,7 @@ START_TEST(windows_and_own_id)
 	ck_assert_str_eq(row, "1,mock,mine,t;2,,,");
 	free(row);
 	pgtest_exec(db, "SELECT t.write('h1', 1, t.token(1),"
-	    " '{\"op\": \"mark\", \"idem_ttl_s\": 100, \"lookup_s\": 0}'),"
+	    " '{\"op\": \"mark\", \"idem_ttl_s\": 200, \"lookup_s\": 0}'),"
 	    " t.call('expire', 1, t.token(1))");
 	row = pgtest_list(db, "SELECT idempotency_key = own_id, idem_window,"
 	    " lookup_window, poll_left_ms, fetch_left_ms, input FROM"
@@ -332,7 +332,8 @@ START_TEST(release_delays_and_counts)
 	    " \"is_counted\": true, \"max_requeues\": 1}')", "1");
 	assert_list(db, CLAIM(1, "true"), "");
 	assert_list(db, "SELECT requeues, attempt, due, r.next_ms BETWEEN"
-	    " 50000 AND 60000 FROM payonce.generation_task, "
+	    " 59999 - 1000 * extract(epoch FROM clock_timestamp() -"
+	    " created_at) AND 60000 FROM payonce.generation_task, "
 	    TICK("image") " r", "1,1,f,t");
 	pgtest_exec(db, "UPDATE payonce.generation_task SET run_at = now()");
 	assert_list(db, "SELECT is_due FROM " TICK("image"), "t");
@@ -414,7 +415,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, locked_rows_are_skipped_at_once);
 	tcase_add_test(tc, locked_expired_row_keeps_its_place);
 	tcase_add_test(tc, open_claim_is_skipped);

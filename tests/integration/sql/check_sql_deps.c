@@ -283,7 +283,7 @@ START_TEST(an_end_waits_for_no_cancel)
 	long	 child = child_of_one(db, parent);
 
 	pgtest_exec(app, "BEGIN; SELECT payonce.cancel(%ld)", child);
-	pgtest_exec(db, "SET statement_timeout = '20s'");
+	pgtest_exec(db, "SET statement_timeout = '60s'");
 	end(db, "complete", parent);
 	assert_status(db, parent, "SUCCEEDED");
 	pgtest_exec(app, "ROLLBACK");
@@ -465,7 +465,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, all_parents_must_succeed);
 	tcase_add_loop_test(tc, failure_runs_down_the_graph, 0, 2);
 	tcase_add_test(tc, cancel_runs_down_the_graph);

@@ -265,7 +265,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 180);
 	tcase_add_loop_test(tc, every_pair, 0, SQLTASK_NSHAPES);
 	tcase_add_test(tc, every_change_has_one_event);
 	tcase_add_loop_test(tc, stale_token, 0, SQLTASK_NSHAPES);

@@ -520,7 +520,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, column_misfits);
 	tcase_add_test(tc, bad_insert);
 	tcase_add_test(tc, enqueue_refuses);

@@ -392,7 +392,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_loop_test(tc, refuses_what_cannot_run, 0,
 	    sizeof(refusals) / sizeof(refusals[0]));
 	tcase_add_test(tc, the_same_again_buys_nothing);

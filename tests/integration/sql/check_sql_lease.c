@@ -46,6 +46,11 @@ new_db(int count)
 	return db;
 }
 
+/* The lease was taken for 60 seconds at some time since the last enqueue. */
+#define LASTS_60_S							\
+	"expires_at - interval '60 s' BETWEEN"				\
+	" (SELECT max(created_at) FROM payonce.generation_task) AND now()"
+
 /* The tasks are not written, and people see until when all the same. */
 START_TEST(one_row_for_all)
 {
@@ -58,8 +63,8 @@ START_TEST(one_row_for_all)
 	assert_list(db, RENEW("h1", "1,2,3"), "1;2;3");
 	assert_list(db, "SELECT count(*) FROM x JOIN payonce.generation_task t"
 	    " ON t.id = x.id AND t.ctid = x.place", "3");
-	assert_list(db, "SELECT owner, expires_at - clock_timestamp() BETWEEN"
-	    " '50 s' AND '60 s' FROM payonce.lease", "h1,t;h1,t;h1,t");
+	assert_list(db, "SELECT owner, " LASTS_60_S " FROM payonce.lease",
+	    "h1,t;h1,t;h1,t");
 	assert_list(db, CLAIM("h2", 9), "");
 	PQfinish(db);
 }
@@ -72,8 +77,7 @@ START_TEST(a_claim_begins_one)
 
 	assert_list(db, CLAIM("h7", 1), "1");
 	assert_list(db, CLAIM("h2", 1), "");
-	assert_list(db, "SELECT expires_at - clock_timestamp() BETWEEN '50 s'"
-	    " AND '60 s' FROM payonce.lease", "t");
+	assert_list(db, "SELECT " LASTS_60_S " FROM payonce.lease", "t");
 	PQfinish(db);
 }
 END_TEST
@@ -241,7 +245,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, one_row_for_all);
 	tcase_add_test(tc, a_claim_begins_one);
 	tcase_add_test(tc, ended_alone);

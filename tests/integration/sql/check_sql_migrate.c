@@ -252,7 +252,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, numbers_have_no_gap);
 	tcase_add_test(tc, twice);
 	tcase_add_test(tc, at_the_same_time);

@@ -265,8 +265,8 @@ START_TEST(resolve_adopts)
 	pgtest_exec(db, "SELECT payonce.resolve(%ld, 'adopt', 'bob', 'runs')",
 	    task);
 	assert_row(db, task, "status, remote_request_id, poll_url,"
-	    " poll_deadline_at BETWEEN now() + interval '595 s' AND now() +"
-	    " interval '605 s'", "SUBMITTED,r1,pu,t");
+	    " poll_deadline_at - interval '600 s' BETWEEN created_at AND now()",
+	    "SUBMITTED,r1,pu,t");
 	PQfinish(db);
 }
 END_TEST
@@ -304,19 +304,25 @@ END_TEST
 START_TEST(no_requeue_in_haste)
 {
 	PGconn	*db = sqltask_new_db();
-	long	 task = sqltask_make(db, "parked");
+	long	 task = sqltask_make(db, "parked"), wait_s = 0;
+	char	*advice;
 
 	pgtest_exec(db, "UPDATE payonce.generation_task SET send_until = now()"
-	    " + interval '30 s'");
+	    " + interval '5 min'");
 	ck_assert_str_eq(pgtest_error(db, "SELECT payonce.resolve(%ld,"
 	    " 'requeue', 'bob', 'x')", task), "55000");
-	ck_assert_ptr_nonnull(strstr(PQerrorMessage(db), "wait 30 seconds"));
+	advice = strstr(PQerrorMessage(db), "wait ");
+	ck_assert_ptr_nonnull(advice);
+	ck_assert_int_eq(sscanf(advice, "wait %ld seconds", &wait_s), 1);
+	ck_assert_int_le(wait_s, 300);
+	ck_assert_int_ge(wait_s, pgtest_int(db, "SELECT ceil(extract(epoch FROM"
+	    " send_until - now())) FROM payonce.generation_task"));
 	/* what buys nothing may be decided at once */
 	pgtest_exec(db, "SELECT payonce.resolve(%ld, 'adopt', 'bob', 'x',"
 	    " request_id => 'r9')", task);
 	task = sqltask_make(db, "parked");
 	pgtest_exec(db, "UPDATE payonce.generation_task SET send_until = now()"
-	    " + interval '30 s' WHERE id = %ld", task);
+	    " + interval '5 min' WHERE id = %ld", task);
 	pgtest_exec(db, "SELECT payonce.resolve(%ld, 'requeue', 'bob', 'x',"
 	    " force => true)", task);
 	task = sqltask_make(db, "parked");
@@ -347,7 +353,7 @@ START_TEST(requeue_after_a_whole_answer)
 	for (i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		task = sqltask_make(db, "marked");
 		pgtest_exec(db, "UPDATE payonce.generation_task SET send_until"
-		    " = now() + interval '30 s' WHERE id = %ld", task);
+		    " = now() + interval '5 min' WHERE id = %ld", task);
 		ck_assert_int_eq(pgtest_int(db, "SELECT t.write('h1', %ld,"
 		    " t.token(%ld), '{\"op\": \"park\", \"reason\": %s}')",
 		    task, task, rows[i].reason), 1);
@@ -360,7 +366,7 @@ START_TEST(requeue_after_a_whole_answer)
 	/* the provider has given its id, and failed a second later */
 	task = sqltask_make(db, "marked");
 	pgtest_exec(db, "UPDATE payonce.generation_task SET send_until = now()"
-	    " + interval '30 s' WHERE id = %ld", task);
+	    " + interval '5 min' WHERE id = %ld", task);
 	ck_assert_int_eq(sqltask_call(db, "record", task, sqltask_token(db,
 	    task)), 1);
 	ck_assert_int_eq(sqltask_call(db, "park", task, sqltask_token(db,
@@ -749,7 +755,9 @@ START_TEST(pauses_are_told)
 	    " SELECT payonce.pause_kind('h1', 'image', 'throttled', 'slow',"
 	    " 60000)");
 	list = pgtest_list(db, "SELECT kind, owner, reason, detail, left_s"
-	    " BETWEEN 50 AND 60, (SELECT string_agg(action || ' ' || reason,"
+	    " BETWEEN 59 - extract(epoch FROM clock_timestamp() -"
+	    " (SELECT seen_at FROM payonce.host WHERE owner = 'h1')) AND 60,"
+	    " (SELECT string_agg(action || ' ' || reason,"
 	    " ' ') FROM payonce.kind_event) FROM payonce.pause_status");
 	ck_assert_str_eq(list, "image,h1,throttled,slow,t,paused throttled");
 	free(list);
@@ -804,7 +812,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, cancel_of_every_state);
 	tcase_add_test(tc, canceled_by_provider);
 	tcase_add_test(tc, adopting_ends_the_wish);

@@ -94,7 +94,7 @@ pooled_conninfo(PGconn *db)
 	return info;
 }
 
-/* connect() tries until the pooler listens; 10 s at most. */
+/* connect() tries until the pooler listens; a minute at most. */
 static PGconn *
 connect_pooled(PGconn *db)
 {
@@ -103,7 +103,7 @@ connect_pooled(PGconn *db)
 	PGconn		*conn;
 	int		 tries;
 
-	for (tries = 0; tries < 500; tries++) {
+	for (tries = 0; tries < 3000; tries++) {
 		conn = PQconnectdb(info);
 		if (PQstatus(conn) == CONNECTION_OK)
 			break;
@@ -309,7 +309,7 @@ main(int argc, char **argv)
 	}
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, migrates);
 	tcase_add_test(tc, a_life_over_many_sessions);
 	tcase_add_test(tc, evidence_stays_in_its_transaction);

@@ -171,7 +171,8 @@ START_TEST(columns_after)
 	token = sqltask_token(db, task);
 	free(apply(db, task, 1, 0));
 	list = pgtest_list(db, "SELECT remote_request_id, lease_owner,"
-	    " parked_at, attempt, poll_deadline_at > now() + interval '590 s'"
+	    " parked_at, attempt, poll_deadline_at >="
+	    " created_at + interval '600 s'"
 	    " FROM payonce.generation_task WHERE id = %ld", task);
 	ck_assert_str_eq(list, "r1,,,1,t");
 	free(list);
@@ -451,7 +452,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_loop_test(tc, every_pair, 0, (int)NROWS);
 	tcase_add_test(tc, repeat_is_known);
 	tcase_add_test(tc, columns_after);

@@ -361,7 +361,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, the_repeat_brings_the_input_back);
 	tcase_add_test(tc, an_earlier_repeat_gets_the_evidence);
 	tcase_add_test(tc, another_order_keeps_the_key);

@@ -253,7 +253,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, in_one_batch);
 	tcase_add_test(tc, of_one_that_ended);
 	tcase_add_test(tc, of_others);

@@ -195,7 +195,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, the_first_due_row);
 	tcase_add_test(tc, nothing_is_due);
 	tcase_add_test(tc, a_late_commit_is_found);

@@ -174,7 +174,7 @@ main(int argc, char **argv)
 
 	pgtest_start(argc, argv);
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, three_behind_many);
 	tcase_add_test(tc, nobody_has_to_wait_for_who_came_late);
 	tcase_add_test(tc, priority_comes_first);

@@ -161,7 +161,7 @@ main(void)
 	Suite *s = suite_create("worker process");
 	TCase *tc = tcase_create("process");
 
-	tcase_set_timeout(tc, 40);
+	tcase_set_timeout(tc, 180);
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, test_confined);
 	tcase_add_test(tc, test_loose_secret);

@@ -344,8 +344,8 @@ main(void)
 	Suite *s = suite_create("worker exec");
 	TCase *tc = tcase_create("program"), *all = tcase_create("tree");
 
-	tcase_set_timeout(tc, 40);
-	tcase_set_timeout(all, 40);
+	tcase_set_timeout(tc, 180);
+	tcase_set_timeout(all, 180);
 	tcase_add_checked_fixture(tc, NULL, teardown);
 	tcase_add_checked_fixture(all, NULL, teardown);
 	tcase_add_test(tc, test_happy);

@@ -465,7 +465,7 @@ main(void)
 	Suite *s = suite_create("worker poll");
 	TCase *tc = tcase_create("poll");
 
-	tcase_set_timeout(tc, 40);
+	tcase_set_timeout(tc, 180);
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, test_happy);
 	tcase_add_loop_test(tc, test_bumps, 0, COUNT(bumps));

@@ -153,7 +153,7 @@ main(void)
 	Suite *s = suite_create("worker receipt");
 	TCase *tc = tcase_create("receipt");
 
-	tcase_set_timeout(tc, 40);
+	tcase_set_timeout(tc, 180);
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, test_resend);
 	tcase_add_test(tc, test_resend_refused);

@@ -560,7 +560,7 @@ main(void)
 	Suite *s = suite_create("worker submit");
 	TCase *tc = tcase_create("send");
 
-	tcase_set_timeout(tc, 40);
+	tcase_set_timeout(tc, 180);
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, test_happy);
 	tcase_add_test(tc, test_kept_connection);

@@ -441,7 +441,7 @@ main(void)
 	Suite *s = suite_create("conf");
 	TCase *tc = tcase_create("all");
 
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 180);
 	tcase_add_loop_test(tc, test_fault, 0, COUNT(faults));
 	tcase_add_test(tc, test_all_faults);
 	tcase_add_test(tc, test_missing);

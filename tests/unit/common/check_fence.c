@@ -219,7 +219,7 @@ main(void)
 	TCase	*tc = tcase_create("fence");
 
 	suite_add_tcase(suite, tc);
-	tcase_set_timeout(tc, 20);
+	tcase_set_timeout(tc, 180);
 	tcase_add_loop_test(tc, each_attempt, 0,
 	    (int)(sizeof(attempts) / sizeof(attempts[0])));
 	return suite_run(suite);

@@ -231,7 +231,7 @@ main(void)
 	Suite	*s = suite_create("lines");
 	TCase	*tc = tcase_create("lines");
 
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 180);
 	tcase_add_loop_test(tc, splitter_agrees_with_the_parser, 0, 3);
 	tcase_add_loop_test(tc, schema_is_rewritten, 0,
 	    sizeof(schemas) / sizeof(schemas[0]));

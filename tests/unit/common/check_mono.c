@@ -56,7 +56,7 @@ START_TEST(test_left)
 	int64_t left = mono_left_ms(mono_add_ms(now, 60000));
 
 	ck_assert_int_le(left, 60000);
-	ck_assert_int_gt(left, 50000);
+	ck_assert_int_ge(left, 60000 - mono_diff_ms(mono_now(), now) - 1);
 	ck_assert_int_eq(mono_left_ms(now), 0);
 	ck_assert_int_eq(mono_left_ms(mono_add_ms(now, -5)), 0);
 	ck_assert_int_eq(mono_left_ms((struct mono){ 0 }), INT64_MAX);

@@ -509,10 +509,12 @@ END_TEST
 /* By when a file was filed, whatever the name of its day. */
 START_TEST(test_scan_since)
 {
+	const time_t start = time(NULL);
+
 	tool_write_lines("1.1", "is");
 	move_to_hour("1.1", "2026-01-30T05");
 	tool_write_lines("2.1", "im");
-	ck_assert_int_eq(tool_scan(tool_dir, time(NULL) - 5, note, NULL), 0);
+	ck_assert_int_eq(tool_scan(tool_dir, start - 5, note, NULL), 0);
 	ck_assert_str_eq(buf_text(&seen), "1.1:submitted:filed "
 	    "2.1:intent:left ");
 	buf_reset(&seen);
@@ -613,7 +615,7 @@ main(void)
 	TCase *tc = tcase_create("scan");
 
 	tcase_add_checked_fixture(tc, setup, teardown);
-	tcase_set_timeout(tc, 30);	/* each line is fsynced */
+	tcase_set_timeout(tc, 180);	/* each line is fsynced */
 	tcase_add_test(tc, test_scan);
 	tcase_add_test(tc, test_scan_damaged);
 	tcase_add_test(tc, test_set_aside_twice);

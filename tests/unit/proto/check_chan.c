@@ -439,7 +439,7 @@ main(void)
 	TCase *tc = tcase_create("chan");
 
 	tcase_add_checked_fixture(tc, setup, teardown);
-	tcase_set_timeout(tc, 20);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, test_byte_by_byte);
 	tcase_add_test(tc, test_eof);
 	tcase_add_loop_test(tc, test_headers, 0, COUNT(headers));

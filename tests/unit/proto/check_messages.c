@@ -377,7 +377,7 @@ main(void)
 	TCase *tc = tcase_create("messages");
 
 	tcase_add_checked_fixture(tc, setup, teardown);
-	tcase_set_timeout(tc, 20);
+	tcase_set_timeout(tc, 180);
 	tcase_add_loop_test(tc, test_round_trip, 0, TOOL_MESSAGES);
 	tcase_add_loop_test(tc, test_over_limit, 0, TOOL_MESSAGES);
 	tcase_add_loop_test(tc, test_no_memory, 0, TOOL_MESSAGES);

@@ -115,6 +115,7 @@ START_TEST(locked_rows_are_tried_again)
 	struct db_verdict list[] = { { .id = 2, .is_busy = true },
 	    { .id = 1, .is_busy = true }, { .id = 3 } };
 	struct db_batch b;
+	const struct mono before = mono_now();
 
 	make(3);
 	db_push(&queues, OP_MARK, tasks[0]);
@@ -124,7 +125,7 @@ START_TEST(locked_rows_are_tried_again)
 	db_answer(&queues, &b, list, 3, on_told, &queues);
 	ck_assert_str_eq(told, "3w");
 	ck_assert(!db_is_empty(&queues));
-	ck_assert_int_eq(db_pick(&queues, mono_now()), LANE_NONE);
+	ck_assert_int_eq(db_pick(&queues, before), LANE_NONE);
 	ck_assert_int_eq(db_pick(&queues, mono_add_ms(mono_now(), 1000)),
 	    LANE_WRITE);
 	db_take(&queues, LANE_WRITE, &b);

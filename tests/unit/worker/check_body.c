@@ -218,7 +218,7 @@ main(void)
 	tcase_add_test(tc, test_decode);
 	tcase_add_test(tc, test_cut);
 	tcase_add_loop_test(tc, test_outline, 0, 3);
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 180);
 	suite_add_tcase(s, tc);
 	return suite_run(s);
 }

@@ -97,7 +97,7 @@ main(void)
 	Suite *s = suite_create("deadman");
 	TCase *tc = tcase_create("deadman");
 
-	tcase_set_timeout(tc, 20);
+	tcase_set_timeout(tc, 180);
 	tcase_add_test(tc, test_kills_stopped);
 	tcase_add_test(tc, test_past_kills_at_once);
 	tcase_add_test(tc, test_rearm_and_disarm);

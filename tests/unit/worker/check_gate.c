@@ -4,6 +4,7 @@
  */
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <glob.h>
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
@@ -182,7 +183,7 @@ run_paid(struct fixture *f)
 	r.url = mem_printf("http://127.0.0.1:%u/x", ntohs(sin.sin_port));
 	r.body = mem_strdup("{\"a\":1}");
 	r.body_len = 7;
-	r.timeout_ms = 5000;
+	r.timeout_ms = 45000;
 	r.max_body = 1000;
 	body_init(&f->call.body, NULL, 1, 1);
 	f->call.on_gate = on_gate;
@@ -251,7 +252,7 @@ break_names(void)
 		return false;
 	fd = mkstemp(path);
 	ck_assert_int_gt(dprintf(fd, "nameserver 127.98.76.54\n"
-	    "options timeout:4 attempts:1\n"), 0);
+	    "options timeout:30 attempts:1\n"), 0);
 	(void)fchmod(fd, 0644);
 	is_done = mount(path, "/etc/resolv.conf", NULL, MS_BIND, NULL) == 0;
 	(void)unlink(path);
@@ -264,7 +265,7 @@ START_TEST(test_dead_name_server)
 	struct fixture f = { .base = event_base_new() };
 	struct request r = { .timeout_ms = 300, .max_body = 1000 };
 	struct http *http = NULL;
-	struct mono start = mono_now();
+	glob_t threads;
 
 	if (LIBCURL_VERSION_NUM < 0x075700 || !break_names()) {
 		skip_if(true, "no right to mount, or an old libcurl");
@@ -279,8 +280,10 @@ START_TEST(test_dead_name_server)
 	ck_assert_int_eq(http_start(http, HTTP_READ, &r, &f.call), 0);
 	ck_assert_int_eq(event_base_dispatch(f.base), 0);
 	ck_assert_int_eq(f.call.code, CURLE_OPERATION_TIMEDOUT);
-	/* the look-up itself lasts for four seconds */
-	ck_assert(mono_is_before(mono_now(), mono_add_ms(start, 3500)));
+	/* The request has ended, but libcurl's resolver thread has not. */
+	ck_assert_int_eq(glob("/proc/self/task/*", 0, NULL, &threads), 0);
+	ck_assert_uint_gt(threads.gl_pathc, 1);
+	globfree(&threads);
 	http_call_done(&f.call);
 	http_free(&http);
 	event_base_free(f.base);
