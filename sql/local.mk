@@ -48,7 +48,9 @@ sql_functions = \
 	sql/functions/configure.sql \
 	sql/functions/resend.sql \
 	sql/functions/gateway.sql \
+	sql/functions/calls/lease.sql \
 	sql/functions/calls/admit.sql \
+	sql/functions/calls/delivery.sql \
 	sql/functions/calls/joint.sql \
 	sql/functions/calls/fingerprint.sql \
 	sql/functions/calls/run.sql \
@@ -58,6 +60,7 @@ sql_functions = \
 	sql/functions/calls/run_object.sql \
 	sql/functions/calls/run_rebuy.sql \
 	sql/functions/calls/run_report.sql \
+	sql/functions/calls/legacy.sql \
 	sql/functions/api.sql \
 	sql/functions/events.sql \
 	sql/functions/callback.sql \

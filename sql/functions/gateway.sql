@@ -7,37 +7,7 @@
 -- order, also where an equal one is under way: who asks for four pictures of one
 -- prompt at once gets four.
 --
--- gateway_begin, gateway_lives, call_begin, call_end and call_cancel serve the
--- gateways of an earlier release during an upgrade.  See calls/.
-
--- A number for a gateway.  Its session holds a lock of that number, so everybody
--- sees when it is gone, and its callers with it.  p_calls: those that still wait
--- there, when it was only the connection that had gone.
-CREATE OR REPLACE FUNCTION payonce.gateway_begin(p_calls bigint[]) RETURNS int
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-DECLARE
-	v_gateway	int := nextval('payonce.gateway_seq');
-BEGIN
-	PERFORM pg_advisory_lock('payonce.gateway_seq'::regclass::oid::int,
-	    v_gateway);
-	UPDATE payonce.call c SET gateway = v_gateway WHERE c.id = ANY (p_calls);
-	RETURN v_gateway;
-END $$;
-
-CREATE OR REPLACE FUNCTION payonce.gateway_lives(p_gateway int) RETURNS boolean
-LANGUAGE plpgsql STABLE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	RETURN EXISTS (SELECT FROM pg_locks l
-	    WHERE l.locktype = 'advisory' AND l.granted
-	      AND l.classid = 'payonce.gateway_seq'::regclass::oid
-	      AND l.objid = p_gateway::oid AND l.database = (
-		SELECT d.oid FROM pg_database d
-		 WHERE d.datname = current_database()));
-END $$;
+-- The other functions for calls are in calls/.
 
 -- Why nothing of a kind is sent, for longer than a caller can wait; NULL: it is.
 CREATE OR REPLACE FUNCTION payonce.call_hold(p_kind text, OUT reason text, OUT detail text)
@@ -123,68 +93,6 @@ BEGIN
 			WHEN payonce.hold_is_brief(p_kind) THEN 'PO503'
 			ELSE 'object_not_in_prerequisite_state' END;
 	END IF;
-END $$;
-
--- The task that answers a request: an answer that nobody received, or a new one.
--- p_key: the caller's own name for the order; then that alone decides, and the
--- answer is given as often as it is asked for.
--- An answer is kept for p_reclaim_s, and a parked task for as long as it is
--- parked.  One that a person has called a failure answers nobody: who asks again
--- wants it bought.
-CREATE OR REPLACE FUNCTION payonce.call_begin(p_gateway int, p_client text,
-    p_fingerprint text, p_key text, p_kind text, p_model text, p_input jsonb,
-    p_customer text, p_reclaim_s int, OUT call_id bigint, OUT task_id bigint,
-    OUT is_old boolean)
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-#variable_conflict use_column
-DECLARE
-	v_print	text;
-BEGIN
-	PERFORM pg_advisory_xact_lock('payonce.call'::regclass::oid::int,
-	    hashtext(coalesce(p_key, p_fingerprint)));
-	IF p_key IS NOT NULL THEN
-		SELECT c.id, c.task_id, c.fingerprint
-		  INTO call_id, task_id, v_print
-		  FROM payonce.generation_task t
-		  JOIN payonce.call c ON c.task_id = t.id
-		 WHERE t.dedupe_key = p_key;
-		IF v_print <> p_fingerprint THEN
-			RAISE EXCEPTION 'payonce: this Idempotency-Key was '
-			    'already used for a different request (task %)',
-			    task_id
-			    USING ERRCODE = 'unique_violation';
-		END IF;
-	ELSE
-		SELECT c.id, c.task_id INTO call_id, task_id
-		  FROM payonce.call c
-		  JOIN payonce.generation_task t ON t.id = c.task_id
-		 WHERE c.fingerprint = p_fingerprint AND NOT c.is_answered
-		   AND coalesce(t.finished_at > now()
-			- p_reclaim_s * interval '1 second', true)
-		   AND t.status <> 'CANCELED'
-		   AND (t.status <> 'FAILED' OR t.decided_by IS NULL)
-		   AND (c.gateway IS NULL
-		    OR NOT payonce.gateway_lives(c.gateway))
-		 ORDER BY c.id LIMIT 1;
-	END IF;
-	is_old := call_id IS NOT NULL;
-	IF is_old THEN
-		PERFORM payonce.call_attach(p_gateway, call_id, task_id);
-		-- That may have waited for cancel_abandoned().
-		is_old := p_key IS NOT NULL OR EXISTS (
-		    SELECT FROM payonce.generation_task t
-		     WHERE t.id = call_begin.task_id AND t.status <> 'CANCELED');
-	END IF;
-	IF is_old THEN
-		RETURN;
-	END IF;
-	task_id := payonce.call_order(p_kind, p_model, p_input, p_key,
-	    p_customer);
-	INSERT INTO payonce.call (task_id, client, fingerprint, gateway)
-	VALUES (task_id, p_client, p_fingerprint, p_gateway)
-	RETURNING id INTO call_id;
 END $$;
 
 -- What there is to say to these callers by now; p_all: whatever state their tasks
@@ -280,25 +188,3 @@ BEGIN
 	 WHERE c.id = ANY (p_calls) AND t.id = c.task_id
 	   AND t.status = 'OUTCOME_UNKNOWN';
 END $$;
-
--- The caller has the answer, or is gone without it.
-CREATE OR REPLACE FUNCTION payonce.call_end(p_call bigint, p_is_answered boolean)
-RETURNS void LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	UPDATE payonce.call c
-	   SET gateway = NULL, is_answered = (c.is_answered OR p_is_answered)
-	       AND t.status <> 'OUTCOME_UNKNOWN'
-	  FROM payonce.generation_task t
-	 WHERE c.id = p_call AND t.id = c.task_id;
-END $$;
-
--- A client takes back a task of its own; NULL: it has no such task.
-CREATE OR REPLACE FUNCTION payonce.call_cancel(p_client text, p_task bigint) RETURNS text
-LANGUAGE sql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-	SELECT payonce.cancel(c.task_id) FROM payonce.call c
-	 WHERE c.task_id = p_task AND c.client = p_client LIMIT 1
-$$;

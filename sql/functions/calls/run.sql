@@ -183,7 +183,7 @@ END $$;
 -- The lowest n that has a call which this attempt has neither open nor
 -- received; otherwise the lowest that has no call.  With p_is_fresh, a call that
 -- another attempt has taken counts as received.  Another gateway counts as
--- alive by the rule of admit.sql.
+-- alive by the rule of lease.sql.
 CREATE OR REPLACE FUNCTION payonce.run_choose(p_gateway int, p_job bigint,
     p_run text, p_attempt text, p_print text, p_waited_ms int,
     p_is_fresh boolean) RETURNS int
@@ -443,23 +443,6 @@ EXCEPTION WHEN OTHERS THEN
 	message := regexp_replace(SQLERRM, '^payonce: ', '');
 END $$;
 
--- run_admit() for the gateway of 0.4.0.
-CREATE OR REPLACE FUNCTION payonce.run_take(p_gateway int, p_host text,
-    p_client text, p_name text, p_attempt text, p_fingerprint text,
-    p_account text, p_kind text, p_key text, p_waited_ms int, p_token text,
-    OUT key text, OUT call_id bigint, OUT task_id bigint, OUT is_old boolean,
-    OUT is_local boolean, OUT status int, OUT response text, OUT state text,
-    OUT message text)
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	SELECT a.* INTO key, call_id, task_id, is_old, is_local, status, response,
-	    state, message
-	  FROM payonce.run_admit($1, $2, $3, $4, $5, $6, $7, $8, $9, $10,
-	    $11, NULL, NULL) a;
-END $$;
-
 -- Reports the state of open requests: [{token, state, task, age_ms, is_job}, ...].
 -- state: received, error, left, or open under a new lease.  task and age_ms are
 -- present if a response has begun.  is_job: that response has only an id.
@@ -500,20 +483,6 @@ BEGIN
 	 WHERE t.id = p_task AND c.job_id = t.job_id
 	   AND c.print = payonce.run_print_of(t.dedupe_key)
 	   AND c.n = payonce.run_n_of(t.dedupe_key);
-END $$;
-
--- run_settle() for the gateway of 0.4.0.  Each list has tokens between blanks.
-CREATE OR REPLACE FUNCTION payonce.run_close(p_gateway int, p_received text,
-    p_errors text, p_left text, p_open text) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	PERFORM payonce.run_settle(p_gateway, json_agg(json_build_object(
-	    'token', t.token, 'state', l.state)))
-	  FROM (VALUES ('received', p_received), ('error', p_errors),
-		('left', p_left), ('open', p_open)) l(state, tokens),
-	       unnest(string_to_array(l.tokens, ' ')) t(token);
 END $$;
 
 -- Whether this is the key of a named call for which no attempt waits, and to

@@ -400,17 +400,3 @@ EXCEPTION WHEN OTHERS THEN
 	state := SQLSTATE;
 	message := regexp_replace(SQLERRM, '^payonce: ', '');
 END $$;
-
--- run_summary() for the gateway of 0.4.0.
-CREATE OR REPLACE FUNCTION payonce.run_report(p_client text, p_name text,
-    p_attempt text, p_limit text, OUT body json, OUT is_running boolean,
-    OUT state text, OUT message text)
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	SELECT (s.body - 'causes')::json, s.is_running, s.state, s.message
-	  INTO body, is_running, state, message
-	  FROM payonce.run_summary($1, $2, $3, $4 IS NOT NULL,
-	    jsonb_strip_nulls(jsonb_build_object('limit', $4)), false, '{}', '{}') s;
-END $$;

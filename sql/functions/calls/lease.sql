@@ -1,0 +1,68 @@
+-- lease.sql - whether a gateway is alive.
+--
+-- A retry attaches to the call of an identical request unless a gateway still
+-- has a caller for it.  Gateways show that by renewing a lease.  Taking a live
+-- gateway for dead gives one response to two callers; the opposite would pay
+-- twice.  So a gateway counts as alive only after it has renewed twice since
+-- the retry arrived: by then it has also reported a disconnect.
+
+-- Begins a lease under a new number, for the calls in p_calls.  Whoever had the
+-- same address with another socket is dead.
+CREATE OR REPLACE FUNCTION payonce.gateway_enter(p_gateway int, p_former int,
+    p_address text, p_listener int, p_calls bigint[]) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	DELETE FROM payonce.gateway_lease l WHERE l.gateway = p_former
+	    OR (l.address = p_address AND l.listener <> p_listener)
+	    OR l.renewed_at < now() - interval '1 day';
+	UPDATE payonce.call c SET gateway = p_gateway WHERE c.id = ANY (p_calls);
+END $$;
+
+CREATE OR REPLACE FUNCTION payonce.gateway_renew(p_gateway int, p_address text,
+    p_listener int) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	INSERT INTO payonce.gateway_lease AS l
+	VALUES (p_gateway, p_address, p_listener, clock_timestamp())
+	ON CONFLICT (gateway) DO UPDATE
+	SET previous_at = l.renewed_at, renewed_at = excluded.renewed_at;
+END $$;
+
+-- gateway_renew() that fails if the lease is gone, as after a crash or failover.
+-- Reports of disconnects may be lost with it, so the gateway must enter again.
+CREATE OR REPLACE FUNCTION payonce.gateway_keep(p_gateway int, p_address text,
+    p_listener int) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF NOT EXISTS (SELECT FROM payonce.gateway_lease l
+	    WHERE l.gateway = p_gateway) THEN
+		RAISE 'payonce: the lease of this gateway is gone';
+	END IF;
+	PERFORM payonce.gateway_renew(p_gateway, p_address, p_listener);
+END $$;
+
+-- Whether a call's gateway has stopped renewing.  It gets time to reconnect after
+-- a database restart, unless it has been silent since before the last failover.
+CREATE OR REPLACE FUNCTION payonce.gateway_is_gone(c payonce.call)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_seen	timestamptz := greatest(c.made_at, (SELECT l.renewed_at
+	    FROM payonce.gateway_lease l WHERE l.gateway = c.gateway));
+	v_limit	timestamptz := clock_timestamp() - interval '5 seconds';
+BEGIN
+	IF v_seen >= v_limit THEN
+		RETURN false;
+	END IF;
+	RETURN EXISTS (SELECT FROM payonce.skipped_at_seq s
+		WHERE to_timestamp(s.last_value) < v_limit)
+	    OR EXISTS (SELECT FROM payonce.incarnation i
+		WHERE i.noted_at > v_seen AND i.lifted_at IS NOT NULL);
+END $$;
