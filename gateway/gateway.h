@@ -65,6 +65,7 @@ struct gateway {
 	bool			 is_tick_due;	/* a flush that can wait */
 	struct mono		 filled_at;	/* the last transaction */
 	bool			 has_lease;
+	int64_t			 lease_ms;	/* from the database */
 	struct mono		 renew_at;
 	char			 number[ID_TEXT];	/* of the lease */
 	char			 listener[ID_TEXT];

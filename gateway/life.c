@@ -44,7 +44,6 @@
 
 enum {
 	ADMIT_MS = 15000,	/* a caller waits that long for the database */
-	UNREPORTED_MS = 2000,	/* less than a lease; see call_admit() */
 	RECENT_MS = 100,
 	BUSY_CALLS = 6,		/* so many recent calls in flight */
 	BUSY_MS = 30,		/* between two transactions of ticks */
@@ -227,9 +226,12 @@ life_fill(void *arg)
 	g->is_flush_due |= needs_flush || g->is_tick_due;
 	g->is_tick_due = false;
 	g->filled_at = g->now;
-	/* A renewal tells other gateways that all disconnects are reported. */
+	/*
+	 * A renewal tells other gateways that all disconnects are reported, so
+	 * it waits for that unless the lease is about to expire.
+	 */
 	if (!has_unreported || !g->has_lease ||
-	    mono_diff_ms(g->now, g->renew_at) > UNREPORTED_MS)
+	    mono_diff_ms(g->now, g->renew_at) > g->lease_ms * 2 / 3)
 		roster_lease(g);
 	run_closes(g);
 	count_send(g);

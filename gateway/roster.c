@@ -88,6 +88,8 @@ on_entered(void *arg, const PGresult *res)
 	struct gateway	*g = arg;
 
 	g->has_lease = res != NULL;
+	if (res != NULL)
+		g->lease_ms = db_i64(res, 0, "lease_ms", g->lease_ms);
 }
 
 /*
@@ -115,7 +117,8 @@ roster_lease(struct gateway *g)
 	g->renew_at = mono_add_ms(g->now, RENEW_MS);
 	batch_add(g->batch, g->has_lease ?
 	    "SELECT payonce.gateway_keep($1, $2, $3)" :
-	    "SELECT payonce.gateway_renew($1, $2, $3)", 3,
+	    "SELECT payonce.gateway_renew($1, $2, $3), "
+	    "payonce.gateway_lease_ms() AS lease_ms", 3,
 	    (const char *[]){ g->number, g->address, g->listener }, NULL,
 	    on_entered, g);
 }

@@ -365,7 +365,7 @@ BEGIN
 	ELSIF EXISTS (SELECT FROM payonce.run_call c
 		JOIN payonce.gateway_lease l ON l.gateway = c.gateway
 	       WHERE c.job_id = job AND c.token IS NOT NULL
-		 AND l.renewed_at > clock_timestamp() - interval '5 seconds') THEN
+		 AND l.renewed_at > payonce.gateway_cutoff()) THEN
 		RAISE 'payonce: the run has an open request'
 		    USING ERRCODE = 'object_in_use', HINT = 'wait for it to end';
 	END IF;

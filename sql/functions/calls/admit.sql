@@ -173,8 +173,8 @@ BEGIN
 			    USING ERRCODE = 'unique_violation';
 		END IF;
 	ELSE
-		SELECT c.id, c.task_id, coalesce(l.renewed_at > v_now
-			- interval '3 seconds', false) AS is_leased INTO v_old
+		SELECT c.id, c.task_id, payonce.gateway_liveness(l, v_now,
+			p_waited_ms) IS NOT NULL AS is_leased INTO v_old
 		  FROM payonce.call c
 		  LEFT JOIN payonce.gateway_lease l ON l.gateway = c.gateway
 		 WHERE (c.fingerprint = p_fingerprint OR c.identity = p_identity)

@@ -68,7 +68,7 @@ BEGIN
 	    FROM json_to_recordset(p_changes) AS a(op text, id bigint)
 	    JOIN payonce.call c ON c.task_id = a.id
 	   WHERE a.op = 'mark' AND (c.gateway IS NULL
-	      OR c.made_at < clock_timestamp() - interval '4 seconds')) THEN
+	      OR c.made_at < payonce.gateway_cutoff())) THEN
 		RETURN;
 	END IF;
 	v_ids := ARRAY(SELECT t.id

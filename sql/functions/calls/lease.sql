@@ -6,6 +6,29 @@
 -- twice.  So a gateway counts as alive only after it has renewed twice since
 -- the retry arrived: by then it has also reported a disconnect.
 
+-- The length of a lease.  The gateway reads it too, and tests replace this function.
+CREATE OR REPLACE FUNCTION payonce.gateway_lease_ms() RETURNS int
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT 3000
+$$;
+
+-- What a request that has waited p_waited_ms knows about the holder of a lease:
+-- 'alive', 'unsure', or NULL if the lease has expired or does not exist.
+CREATE OR REPLACE FUNCTION payonce.gateway_liveness(l payonce.gateway_lease,
+    p_now timestamptz, p_waited_ms int) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT CASE
+	    WHEN l.previous_at > p_now - p_waited_ms * interval '1 millisecond' THEN 'alive'
+	    WHEN l.renewed_at > p_now - payonce.gateway_lease_ms() * interval '1 millisecond'
+	    THEN 'unsure' END
+$$;
+
+-- The calls of a gateway that has been silent since this time are abandoned.  The
+-- margin lets a retry that waited for the lease to expire attach first.
+CREATE OR REPLACE FUNCTION payonce.gateway_cutoff() RETURNS timestamptz
+LANGUAGE sql AS $$
+	SELECT clock_timestamp() - (payonce.gateway_lease_ms() + 2000) * interval '1 millisecond'
+$$;
+
 -- Begins a lease under a new number, for the calls in p_calls.  Whoever had the
 -- same address with another socket is dead.
 CREATE OR REPLACE FUNCTION payonce.gateway_enter(p_gateway int, p_former int,
@@ -56,7 +79,7 @@ AS $$
 DECLARE
 	v_seen	timestamptz := greatest(c.made_at, (SELECT l.renewed_at
 	    FROM payonce.gateway_lease l WHERE l.gateway = c.gateway));
-	v_limit	timestamptz := clock_timestamp() - interval '5 seconds';
+	v_limit	timestamptz := payonce.gateway_cutoff();
 BEGIN
 	IF v_seen >= v_limit THEN
 		RETURN false;

@@ -220,10 +220,7 @@ BEGIN
 		END LOOP;
 	END IF;
 	FOR r IN SELECT c.n, c.got_error, c.gateway, (
-		    SELECT CASE WHEN l.previous_at > v_now
-			- p_waited_ms * interval '1 millisecond' THEN 'alive'
-			WHEN l.renewed_at > v_now - interval '3 seconds'
-			THEN 'leased' END
+		    SELECT payonce.gateway_liveness(l, v_now, p_waited_ms)
 		      FROM payonce.gateway_lease l
 		     WHERE l.gateway = c.gateway) AS holder
 		  FROM payonce.run_call c
@@ -234,7 +231,7 @@ BEGIN
 		v_last := greatest(v_last, r.n);
 		IF r.gateway = p_gateway OR r.holder = 'alive' THEN
 			CONTINUE;
-		ELSIF r.holder = 'leased' THEN
+		ELSIF r.holder = 'unsure' THEN
 			v_is_unsure := true;
 		ELSIF NOT payonce.run_has(p_job, p_run, p_print, r.n) THEN
 			IF payonce.run_is_redone(p_job, p_print, r.n) THEN
@@ -499,8 +496,8 @@ BEGIN
 	RETURN NOT EXISTS (SELECT FROM payonce.run_call c
 	    WHERE c.job_id = p_job AND c.print = payonce.run_print_of(p_key)
 	      AND c.n = payonce.run_n_of(p_key)
-	      AND (c.caller_key IS NOT NULL OR clock_timestamp() < (
-		SELECT l.renewed_at + interval '5 seconds'
+	      AND (c.caller_key IS NOT NULL OR payonce.gateway_cutoff() < (
+		SELECT l.renewed_at
 		  FROM payonce.gateway_lease l WHERE l.gateway = c.gateway)));
 END $$;
 

@@ -370,6 +370,7 @@ START_TEST(search_path_is_pinned)
 	    "batch_owner,is_batch_row,is_unstarted,is_carrier,"
 	    "response_id,guest_of,in_purge_scope,in_budget_scope,"
 	    "batch_limit_name,"
+	    "gateway_lease_ms,gateway_liveness,gateway_cutoff,"
 	    "run_print_of,run_n_of,is_unreached,is_unlisted,run_path_covers,"
 	    "refuses_key,run_rebuy_option,run_rebuy_scope,"
 	    "run_key,run_of,amount,period_start,period_end,serves_from}')"),
