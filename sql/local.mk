@@ -49,6 +49,7 @@ sql_functions = \
 	sql/functions/resend.sql \
 	sql/functions/gateway.sql \
 	sql/functions/calls/lease.sql \
+	sql/functions/calls/choice.sql \
 	sql/functions/calls/admit.sql \
 	sql/functions/calls/delivery.sql \
 	sql/functions/calls/joint.sql \

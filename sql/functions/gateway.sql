@@ -51,22 +51,6 @@ BEGIN
 		  FROM payonce.incarnation i ORDER BY i.n DESC LIMIT 1) IS TRUE;
 END $$;
 
-CREATE OR REPLACE FUNCTION payonce.call_attach(p_gateway int, p_call bigint,
-    p_task bigint) RETURNS void LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	PERFORM payonce.refuse_purged(ARRAY[p_task]);
-	UPDATE payonce.call c SET gateway = p_gateway WHERE c.id = p_call;
-	-- said once, however often its client asks
-	INSERT INTO payonce.task_event (task_id, attempt, from_status,
-	    to_status, reason)
-	SELECT t.id, t.attempt, t.status, t.status, 'asked_again'
-	  FROM payonce.generation_task t
-	 WHERE t.id = p_task AND NOT EXISTS (SELECT FROM payonce.task_event e
-		WHERE e.task_id = t.id AND e.reason = 'asked_again');
-END $$;
-
 -- Enqueues the task of a new call, unless its kind is held.
 CREATE OR REPLACE FUNCTION payonce.call_order(p_kind text, p_model text,
     p_input jsonb, p_key text, p_customer text,

@@ -1,1 +1,4 @@
 -- Only functions change: those of functions/calls/.
+DROP FUNCTION IF EXISTS payonce.call_attach(int, bigint, bigint);
+DROP FUNCTION IF EXISTS payonce.call_attach_or_retry(int, bigint, bigint);
+DROP FUNCTION IF EXISTS payonce.run_has(bigint, text, text, int);

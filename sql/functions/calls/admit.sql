@@ -60,32 +60,6 @@ BEGIN
 	END IF;
 END $$;
 
--- Whether a request repeats a call.  Its identity ignores the order of members.
--- Calls and gateways of earlier releases have only the fingerprint, which also
--- tells accounts apart (fingerprint.sql).
-CREATE OR REPLACE FUNCTION payonce.is_same_call(c payonce.call,
-    p_fingerprint text, p_identity text, p_kind text) RETURNS boolean
-LANGUAGE plpgsql STABLE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	IF c.fingerprint = p_fingerprint THEN
-		RETURN (c.identity = p_identity) IS NOT FALSE;
-	END IF;
-	RETURN (c.identity = p_identity) IS TRUE AND EXISTS (
-	    SELECT FROM payonce.generation_task t
-	     WHERE t.id = c.task_id AND t.kind = p_kind);
-END $$;
-
--- Locks a request against identical ones at other gateways.  False: it is taken.
-CREATE OR REPLACE FUNCTION payonce.lock_call(p_fingerprint text, p_identity text)
-RETURNS boolean LANGUAGE sql AS $$
-	SELECT pg_try_advisory_xact_lock('payonce.call'::regclass::oid::int,
-		hashtext(p_fingerprint))
-	   AND pg_try_advisory_xact_lock('payonce.call'::regclass::oid::int,
-		hashtext(coalesce(p_identity, p_fingerprint)))
-$$;
-
 -- Hands the tasks of new calls to p_host, or to any host if that is NULL.
 CREATE OR REPLACE FUNCTION payonce.call_announce(p_kind text, p_tasks bigint[],
     p_host text) RETURNS void
@@ -101,21 +75,6 @@ BEGIN
 	END IF;
 	PERFORM pg_notify('payonce_new', p_kind),
 	    set_config('synchronous_commit', NULL, true);
-END $$;
-
--- cancel_abandoned() may have canceled the task since the caller looked it up.
--- The gateway is then told to call again, which orders a new task.
-CREATE OR REPLACE FUNCTION payonce.call_attach_or_retry(p_gateway int,
-    p_call bigint, p_task bigint) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	PERFORM payonce.call_attach(p_gateway, p_call, p_task);
-	IF EXISTS (SELECT FROM payonce.generation_task t WHERE t.id = p_task
-	    AND t.status = 'CANCELED' AND t.reason = 'caller_left') THEN
-		RAISE lock_not_available;
-	END IF;
 END $$;
 
 -- Attaches a caller to an undelivered response, or orders a task.
@@ -158,52 +117,12 @@ BEGIN
 	    coalesce(p_key, p_identity)) THEN
 		RAISE lock_not_available;
 	END IF;
-	IF p_key IS NOT NULL THEN
-		UPDATE payonce.generation_task t SET dedupe_key = NULL
-		 WHERE t.dedupe_key = p_key AND t.status = 'FAILED'
-		   AND t.reason = 'refused_for_now';
-		SELECT c.id, c.task_id, payonce.is_same_call(c, p_fingerprint,
-		    p_identity, p_kind) AS is_same INTO v_old
-		  FROM payonce.generation_task t
-		  JOIN payonce.call c ON c.task_id = t.id
-		 WHERE t.dedupe_key = p_key;
-		IF NOT v_old.is_same THEN
-			RAISE EXCEPTION 'this Idempotency-Key was already used '
-			    'for a different request (task %)', v_old.task_id
-			    USING ERRCODE = 'unique_violation';
-		END IF;
-	ELSE
-		SELECT c.id, c.task_id, payonce.gateway_liveness(l, v_now,
-			p_waited_ms) IS NOT NULL AS is_leased INTO v_old
-		  FROM payonce.call c
-		  LEFT JOIN payonce.gateway_lease l ON l.gateway = c.gateway
-		 WHERE (c.fingerprint = p_fingerprint OR c.identity = p_identity)
-		   AND NOT c.is_answered
-		   AND payonce.is_same_call(c, p_fingerprint, p_identity, p_kind)
-		   AND c.gateway IS DISTINCT FROM p_gateway
-		   AND coalesce(l.previous_at <= v_now
-			- p_waited_ms * interval '1 millisecond', true)
-		   AND (SELECT coalesce(t.finished_at > v_now
-			    - p_reclaim_s * interval '1 second', true)
-			AND t.status <> 'CANCELED'
-			AND payonce.run_of(t.dedupe_key) IS NULL
-			AND (t.status <> 'FAILED' OR (t.decided_by IS NULL
-			    AND t.reason NOT IN ('refused_for_now',
-			    'order_lost')))
-			  FROM payonce.generation_task t WHERE t.id = c.task_id)
-		 -- Lost commits can bring back an unsent call beside its paid retry.
-		 ORDER BY is_leased, (SELECT t.submit_started_at IS NULL
-			FROM payonce.generation_task t WHERE t.id = c.task_id), c.id
-		 LIMIT 1;
-		IF v_old.is_leased THEN
-			RAISE lock_not_available;
-		END IF;
-	END IF;
-	is_old := v_old.id IS NOT NULL;
+	v_old := payonce.call_find(p_gateway, p_key, p_fingerprint, p_identity, p_kind,
+	    p_reclaim_s, p_waited_ms, v_now);
+	is_old := v_old.call_id IS NOT NULL;
 	IF is_old THEN
-		call_id := v_old.id;
+		call_id := v_old.call_id;
 		task_id := v_old.task_id;
-		PERFORM payonce.call_attach_or_retry(p_gateway, call_id, task_id);
 		PERFORM payonce.drop_parts(p_token);
 	END IF;
 	IF is_old OR p_input IS NULL THEN

@@ -46,10 +46,8 @@ BEGIN
 			identity text, model text, input jsonb, customer text,
 			words text, token text, start int, len int)
 		 WHERE v_prints[a.n] IS NOT NULL
-		   AND NOT EXISTS (SELECT FROM payonce.call c
-			WHERE (c.fingerprint = v_prints[a.n] OR c.identity = a.identity)
-			  AND NOT c.is_answered
-			  AND c.gateway IS DISTINCT FROM p_gateway OFFSET 0)
+		   AND NOT EXISTS (SELECT FROM payonce.call_candidates(p_gateway,
+			v_prints[a.n], a.identity) OFFSET 0)
 		   AND (a.words = '' OR payonce.call_foreign(a.client,
 			string_to_array(a.words, ' ')) IS NULL)
 		   AND NOT payonce.check_task(p_kind, a.input, a.input::text, NULL,

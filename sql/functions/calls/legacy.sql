@@ -30,12 +30,7 @@ BEGIN
 		 WHERE d.datname = current_database()));
 END $$;
 
--- The task that answers a request: an answer that nobody received, or a new one.
--- p_key: the caller's own name for the order; then that alone decides, and the
--- answer is given as often as it is asked for.
--- An answer is kept for p_reclaim_s, and a parked task for as long as it is
--- parked.  One that a person has called a failure answers nobody: who asks again
--- wants it bought.
+-- call_admit() for the gateway of 0.2.
 CREATE OR REPLACE FUNCTION payonce.call_begin(p_gateway int, p_client text,
     p_fingerprint text, p_key text, p_kind text, p_model text, p_input jsonb,
     p_customer text, p_reclaim_s int, OUT call_id bigint, OUT task_id bigint,
@@ -44,44 +39,12 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 #variable_conflict use_column
-DECLARE
-	v_print	text;
 BEGIN
 	PERFORM pg_advisory_xact_lock('payonce.call'::regclass::oid::int,
 	    hashtext(coalesce(p_key, p_fingerprint)));
-	IF p_key IS NOT NULL THEN
-		SELECT c.id, c.task_id, c.fingerprint
-		  INTO call_id, task_id, v_print
-		  FROM payonce.generation_task t
-		  JOIN payonce.call c ON c.task_id = t.id
-		 WHERE t.dedupe_key = p_key;
-		IF v_print <> p_fingerprint THEN
-			RAISE EXCEPTION 'payonce: this Idempotency-Key was '
-			    'already used for a different request (task %)',
-			    task_id
-			    USING ERRCODE = 'unique_violation';
-		END IF;
-	ELSE
-		SELECT c.id, c.task_id INTO call_id, task_id
-		  FROM payonce.call c
-		  JOIN payonce.generation_task t ON t.id = c.task_id
-		 WHERE c.fingerprint = p_fingerprint AND NOT c.is_answered
-		   AND coalesce(t.finished_at > now()
-			- p_reclaim_s * interval '1 second', true)
-		   AND t.status <> 'CANCELED'
-		   AND (t.status <> 'FAILED' OR t.decided_by IS NULL)
-		   AND (c.gateway IS NULL
-		    OR NOT payonce.gateway_lives(c.gateway))
-		 ORDER BY c.id LIMIT 1;
-	END IF;
+	SELECT * INTO call_id, task_id FROM payonce.call_find(p_gateway, p_key,
+	    p_fingerprint, NULL, p_kind, p_reclaim_s, NULL, now());
 	is_old := call_id IS NOT NULL;
-	IF is_old THEN
-		PERFORM payonce.call_attach(p_gateway, call_id, task_id);
-		-- That may have waited for cancel_abandoned().
-		is_old := p_key IS NOT NULL OR EXISTS (
-		    SELECT FROM payonce.generation_task t
-		     WHERE t.id = call_begin.task_id AND t.status <> 'CANCELED');
-	END IF;
 	IF is_old THEN
 		RETURN;
 	END IF;

@@ -96,10 +96,7 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM payonce.generation_task t WHERE t.id = p_task
-	    AND (t.status = 'CANCELED' OR (t.status = 'FAILED'
-	    AND (t.submit_started_at IS NULL OR t.decided_by IS NOT NULL
-	    OR (t.remote_request_id IS NULL AND coalesce(t.cost_actual, 0) = 0
-	    AND t.result->>'http_status' LIKE '4__')))));
+	    AND payonce.call_outcome('run', t) = 'void');
 END $$;
 
 -- The task that a key stands for, or NULL.  A void task releases its key here.
@@ -111,40 +108,13 @@ AS $$
 DECLARE
 	v	record;
 BEGIN
-	SELECT t.id, t.status INTO v FROM payonce.generation_task t
-	 WHERE t.dedupe_key = p_key;
-	IF (CASE WHEN v.status IN ('CANCELED', 'FAILED')
-	    THEN payonce.run_is_void(v.id) END) THEN
-		UPDATE payonce.generation_task t SET dedupe_key = NULL
-		 WHERE t.id = v.id;
+	SELECT t.id, payonce.call_outcome('run', t) AS outcome INTO v
+	  FROM payonce.generation_task t WHERE t.dedupe_key = p_key;
+	IF v.outcome = 'void' THEN
+		PERFORM payonce.call_release_key('run', v.id);
 		RETURN NULL;
 	END IF;
 	RETURN v.id;
-END $$;
-
--- Whether the n-th such request was made before and can be replayed.
-CREATE OR REPLACE FUNCTION payonce.run_has(p_job bigint, p_run text,
-    p_print text, p_n int) RETURNS boolean
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
-AS $$
-DECLARE
-	v_key	text := payonce.run_key(p_run, p_print, p_n);
-BEGIN
-	-- A caller gets a refusal a moment before the row does.  The task can fail
-	-- between two statements, so this check must precede the release of its key.
-	IF EXISTS (SELECT FROM payonce.generation_task t
-		WHERE t.dedupe_key = v_key AND (t.status = 'RUNNING') IS TRUE)
-	    AND EXISTS (SELECT FROM payonce.run_call c WHERE c.job_id = p_job
-		AND c.print = p_print AND c.n = p_n AND c.got_error) THEN
-		RAISE lock_not_available;
-	END IF;
-	IF payonce.run_find_or_release(v_key) IS NULL THEN
-		RETURN EXISTS (SELECT FROM payonce.run_upload u
-		    WHERE u.key = v_key AND payonce.run_upload_holds(u));
-	END IF;
-	RETURN true;
 END $$;
 
 -- Whether --redo has given up the n-th answer.  Its replacement is bought in the
@@ -164,7 +134,7 @@ END $$;
 -- --no-replay passes over it.  An upload or an unlisted call is no answer.
 CREATE OR REPLACE FUNCTION payonce.run_is_taken(p_job bigint, p_run text,
     p_attempt text, p_print text, p_n int) RETURNS boolean
-LANGUAGE plpgsql SECURITY DEFINER
+LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
@@ -182,8 +152,8 @@ END $$;
 
 -- The lowest n that has a call which this attempt has neither open nor
 -- received; otherwise the lowest that has no call.  With p_is_fresh, a call that
--- another attempt has taken counts as received.  Another gateway counts as
--- alive by the rule of lease.sql.
+-- another attempt has taken counts as received.  The caller holds the advisory
+-- lock of the run and p_print.
 CREATE OR REPLACE FUNCTION payonce.run_choose(p_gateway int, p_job bigint,
     p_run text, p_attempt text, p_print text, p_waited_ms int,
     p_is_fresh boolean) RETURNS int
@@ -194,87 +164,88 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	v_now		timestamptz := clock_timestamp();
-	v_last		int;	-- of this attempt
+	v_n		int;
 	v_gap		int;
-	v_is_unsure	boolean := false;
-	r		record;
+	v_choice	text;
+	v_must_wait	boolean := false;
+	-- The positions that this attempt has not received, in order: first those that
+	-- it has asked for, then the new ones.  A cursor computes only the rows fetched.
+	-- Ordering by is_received keeps the plan on the index run_call_next.
+	candidates NO SCROLL CURSOR FOR
+	WITH asked AS (SELECT c.n, c.gateway, c.got_error FROM payonce.run_call c
+		WHERE (c.job_id, c.attempt, c.print) = (p_job, p_attempt, p_print)
+		  AND c.is_received <= false ORDER BY c.is_received, c.n)
+	SELECT s.*, t.id AS task_id, o.has_error, o.is_redone,
+	    coalesce(t.outcome, (SELECT 'kept' FROM payonce.run_upload u
+		WHERE u.key = payonce.run_key(p_run, p_print, s.n)
+		  AND payonce.run_upload_holds(u)), 'none') AS outcome,
+	    (SELECT payonce.gateway_liveness(l, v_now, p_waited_ms)
+	       FROM payonce.gateway_lease l WHERE l.gateway = s.gateway) AS holder,
+	    CASE WHEN s.is_new AND p_is_fresh
+		THEN payonce.run_is_taken(p_job, p_run, p_attempt, p_print, s.n)
+		ELSE s.got_error END AS is_received,
+	    (SELECT c.n FROM payonce.run_call c WHERE c.job_id = p_job AND c.print = p_print
+		AND c.n > s.n ORDER BY c.n LIMIT 1) IS NULL AS is_last
+	  FROM (SELECT a.*, false AS is_new FROM asked a
+		 WHERE a.gateway IS DISTINCT FROM p_gateway
+		UNION ALL
+		SELECT generate_series(1 + greatest(0, (SELECT max(a.n) FROM asked a), (
+			SELECT c.n FROM payonce.run_call c
+			 WHERE (c.job_id, c.attempt, c.print) = (p_job, p_attempt, p_print)
+			   AND c.is_received >= true
+			 ORDER BY c.is_received DESC, c.n DESC LIMIT 1)), 2147483647),
+		    NULL, false, true) s
+	  LEFT JOIN LATERAL (SELECT g.id, payonce.call_outcome('run', g) AS outcome
+		  FROM payonce.generation_task g
+		 WHERE g.dedupe_key = payonce.run_key(p_run, p_print, s.n) OFFSET 0) t ON true,
+	  LATERAL (SELECT bool_or(c.got_error) AS has_error, bool_or(c.attempt = '') AS is_redone
+		  FROM payonce.run_call c
+		 WHERE (c.job_id, c.print, c.n) = (p_job, p_print, s.n)) o;
 BEGIN
-	-- On a new table the planner takes the primary key, and then reads all of
-	-- a run's identical calls.  Only run_call_next has the orders asked for here.
-	SELECT c.n INTO v_last FROM payonce.run_call c
-	 WHERE c.job_id = p_job AND c.attempt = p_attempt AND c.print = p_print
-	   AND c.is_received >= true
-	 ORDER BY c.is_received DESC, c.n DESC LIMIT 1;
 	-- Whoever got a task number and then heard that it is parked has nothing.
+	PERFORM FROM payonce.run_call c
+	  WHERE (c.job_id, c.attempt, c.print) = (p_job, p_attempt, p_print)
+	    AND c.is_received >= true ORDER BY c.is_received LIMIT 1;
 	IF FOUND THEN
-		FOR r IN SELECT payonce.run_n_of(t.dedupe_key) AS n
-			  FROM payonce.generation_task t
+		FOR v_n IN SELECT payonce.run_n_of(t.dedupe_key) FROM payonce.generation_task t
 			 WHERE t.status = 'OUTCOME_UNKNOWN' AND t.job_id + 0 = p_job
 			   AND payonce.run_print_of(t.dedupe_key) = p_print
 			   AND (SELECT NOT k.is_answered FROM payonce.call k
 				WHERE k.task_id = t.id LIMIT 1)
 		LOOP
 			UPDATE payonce.run_call c SET is_received = false
-			 WHERE (c.job_id, c.print, c.n, c.attempt)
-			    = (p_job, p_print, r.n, p_attempt);
+			 WHERE (c.job_id, c.print, c.n, c.attempt) = (p_job, p_print, v_n, p_attempt);
 		END LOOP;
 	END IF;
-	FOR r IN SELECT c.n, c.got_error, c.gateway, (
-		    SELECT payonce.gateway_liveness(l, v_now, p_waited_ms)
-		      FROM payonce.gateway_lease l
-		     WHERE l.gateway = c.gateway) AS holder
-		  FROM payonce.run_call c
-		 WHERE c.job_id = p_job AND c.attempt = p_attempt
-		   AND c.print = p_print AND c.is_received <= false
-		 ORDER BY c.is_received, c.n
-	LOOP
-		v_last := greatest(v_last, r.n);
-		IF r.gateway = p_gateway OR r.holder = 'alive' THEN
-			CONTINUE;
-		ELSIF r.holder = 'unsure' THEN
-			v_is_unsure := true;
-		ELSIF NOT payonce.run_has(p_job, p_run, p_print, r.n) THEN
-			IF payonce.run_is_redone(p_job, p_print, r.n) THEN
-				RETURN r.n;
+	FOR r IN candidates LOOP
+		v_choice := payonce.call_choice('run', r.outcome, r.holder, r.has_error,
+		    r.is_received);
+		v_must_wait := v_must_wait OR v_choice = 'wait';
+		IF v_must_wait AND r.is_new THEN
+			EXIT;
+		ELSIF v_choice = 'attach' THEN
+			RETURN r.n;
+		ELSIF v_choice = 'order' THEN
+			IF r.task_id IS NOT NULL THEN
+				PERFORM payonce.call_release_key('run', r.task_id);
 			END IF;
 			v_gap := least(v_gap, r.n);
-		ELSIF r.got_error THEN	-- it was no refusal
-			UPDATE payonce.run_call c
-			   SET is_received = true, got_error = false
-			 WHERE (c.job_id, c.print, c.n, c.attempt)
-			    = (p_job, p_print, r.n, p_attempt);
-		ELSE
-			RETURN r.n;
+			IF r.is_redone THEN
+				RETURN r.n;
+			ELSIF r.is_new AND r.is_last THEN
+				RETURN v_gap;
+			ELSIF r.is_new THEN
+				-- A refusal has left a gap, to which this attempt may return.
+				INSERT INTO payonce.run_call (job_id, print, n, attempt)
+				VALUES (p_job, p_print, r.n, p_attempt);
+			END IF;
+		ELSIF v_choice = 'skip' AND r.got_error AND r.holder IS NULL THEN
+			-- The error was no refusal, so it was this attempt's response.
+			UPDATE payonce.run_call c SET is_received = true, got_error = false
+			 WHERE (c.job_id, c.print, c.n, c.attempt) = (p_job, p_print, r.n, p_attempt);
 		END IF;
 	END LOOP;
-	IF v_is_unsure THEN
-		RAISE lock_not_available;
-	END IF;
-	-- If another gateway reports a delivery between the two queries above,
-	-- neither of them returns that call.  So the received calls are read again.
-	v_last := greatest(v_last, 0, (SELECT c.n FROM payonce.run_call c
-	    WHERE c.job_id = p_job AND c.attempt = p_attempt AND c.print = p_print
-	      AND c.is_received >= true
-	    ORDER BY c.is_received DESC, c.n DESC LIMIT 1));
-	LOOP
-		v_last := v_last + 1;
-		IF payonce.run_has(p_job, p_run, p_print, v_last) THEN
-			CONTINUE WHEN CASE WHEN p_is_fresh THEN payonce.run_is_taken(
-			    p_job, p_run, p_attempt, p_print, v_last) END;
-			EXIT;
-		END IF;
-		EXIT WHEN payonce.run_is_redone(p_job, p_print, v_last);
-		v_gap := least(v_gap, v_last);
-		PERFORM FROM payonce.run_call c WHERE c.job_id = p_job
-		    AND c.print = p_print AND c.n > v_last ORDER BY c.n LIMIT 1;
-		IF NOT FOUND THEN
-			RETURN v_gap;
-		END IF;
-		-- A refusal has left a gap, to which this attempt may return.
-		INSERT INTO payonce.run_call (job_id, print, n, attempt)
-		VALUES (p_job, p_print, v_last, p_attempt);
-	END LOOP;
-	RETURN v_last;
+	RAISE lock_not_available;
 END $$;
 
 -- The dedupe key of the task that was ordered with a caller's Idempotency-Key,
@@ -411,7 +382,9 @@ BEGIN
 	is_old := FOUND;
 	IF is_old THEN
 		is_local := payonce.call_host(p_host, p_kind) <> '';
-		PERFORM payonce.call_attach_or_retry(p_gateway, call_id, task_id);
+		IF NOT payonce.call_take(p_gateway, 'run', key, call_id) THEN
+			RAISE lock_not_available;
+		END IF;
 	ELSE
 		SELECT u.status, u.response INTO status, response
 		  FROM payonce.run_upload u
