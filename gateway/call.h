@@ -217,7 +217,7 @@ void	paid_schedule(struct call *);
 void	paid_defer(struct call *);
 /* Ends a call that the database has lost or given up. */
 void	paid_lose(struct call *);
-/* Acts on a row of payonce.call_polls(). */
+/* Acts on a row of payonce.call_states(). */
 void	paid_update(struct call *, const PGresult *, int row);
 
 /* free.c */

@@ -168,7 +168,7 @@ paid_store(struct call *c)
 	buf_done(&input);
 }
 
-/* Such a task was canceled by payonce.call_answers(). */
+/* Such a task was canceled by payonce.cancel_blocked_calls(). */
 static bool
 is_blocked(const PGresult *res, int row)
 {

@@ -288,9 +288,12 @@ roster_polls(struct gateway *g)
 			caller_probe(&c->caller);
 	(void)list_ids(g, is_detachable, &async);
 	if ((g->polled = list_ids(g, is_polled, &due)) > 0) {
-		batch_add(g->batch, "SELECT * FROM payonce.call_polls($1, $2, "
+		batch_add(g->batch, "SELECT payonce.call_advance($1, $2, "
 		    "$3)", 3, (const char *[]){ buf_text(&due), g->host,
-		    buf_text(&async) }, NULL, on_polls, g);
+		    buf_text(&async) }, NULL, NULL, NULL);
+		batch_add(g->batch, "SELECT * FROM "
+		    "payonce.call_states($1, true)", 1,
+		    (const char *[]){ buf_text(&due) }, NULL, on_polls, g);
 		if (g->misses_calls) {
 			(void)list_ids(g, is_held, &held);
 			batch_add(g->batch, "SELECT * FROM "

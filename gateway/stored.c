@@ -41,30 +41,20 @@ stored_fetch(struct call *c, const PGresult *res, int row)
 	    db_text(res, row, "stream_path") != NULL) && call_fetch(c, c->task);
 }
 
-/* The way on differs, so the report tells these apart; see reserve.sql. */
-static const char *
-budget_code(const char *detail)
-{
-	if (detail != NULL && strstr(detail, " cannot count this ") != NULL)
-		return "no_price";
-	return detail != NULL && strncmp(detail, "budget run ", 11) == 0 ?
-	    "run_limit" : "budget_exceeded";
-}
-
 /* Of the errors that answer_put() makes, those that are not the provider's. */
 static void
 note_refusal(struct call *c, const PGresult *res, int row, int status)
 {
 	const char	*state = db_text(res, row, "status"), *code = NULL;
+	const char	*refusal = db_text(res, row, "output");
 
 	if (status < 400 || text_is_same(state, "FAILED") ||
 	    c->caller.refusal[0] != '\0')
 		return;
 	if (text_is_same(state, "OUTCOME_UNKNOWN"))
 		code = "outcome_unknown";
-	else if (text_is_same(state, "PENDING"))
-		code = status == HTTP_OVER_BUDGET ? budget_code(db_text(res,
-		    row, "detail")) : "kind_held";
+	else if (text_is_same(state, "PENDING") && refusal != NULL)
+		code = refusal;		/* see payonce.call_states() */
 	else
 		code = text_is_same(state, "CANCELED") ? "canceled" :
 		    "files_elsewhere";

@@ -70,6 +70,15 @@ static const struct reason reasons[] = {
 	{ NULL, "caller_left", "Nothing was sent: the caller had no "
 	    "Idempotency-Key and was gone when its turn came, or the call "
 	    "repeated one that was restored after a failover." },
+	{ NULL, "blocked_by_hold", "Nothing was sent: its kind was held." },
+	{ NULL, "blocked_by_outage", "Nothing was sent: its kind was held "
+	    "until the provider accepts requests again." },
+	{ NULL, "blocked_by_budget", "Nothing was sent: the call did not fit "
+	    "a budget." },
+	{ NULL, "blocked_by_run_limit", "Nothing was sent: the call did not "
+	    "fit its run's limit." },
+	{ NULL, "blocked_without_price", "Nothing was sent: a budget applies, "
+	    "and the call has no price." },
 	{ NULL, "order_lost", "The database lost the input of this task, so it "
 	    "cannot be sent again.  Repeat the order." },
 	{ NULL, "not_delivered", "The webhook's endpoint did not accept the "

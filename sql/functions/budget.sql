@@ -169,6 +169,7 @@ DECLARE
 	    IS NOT NULL THEN ' of ' || t.customer ELSE '' END);
 	-- Those who waited for reservations now wait for the same as this task.
 	v_waiters int := hashtext(payonce.reserved_detail(b, t.customer));
+	v_tasks	bigint[];
 BEGIN
 	v_why := CASE WHEN p_used IS NULL THEN format('%s limits %s, and this '
 	    'costs about %s %s; it continues when a budget with the same `of` '
@@ -197,7 +198,7 @@ BEGIN
 		END IF;
 		v_until := NULL;
 	END IF;
-	UPDATE payonce.generation_task u
+	WITH deferred AS (UPDATE payonce.generation_task u
 	   SET reason = 'budget', detail = v_why,
 	       -- an infinite time cannot be counted with
 	       run_at = CASE WHEN isfinite(v_until) THEN v_until
@@ -215,7 +216,9 @@ BEGIN
 		   AND (b.customer IS NULL
 		    OR (coalesce(s.customer, '') = t.customer AND s.turn > 0))
 		   AND (b.job_id IS NULL OR s.job_id = t.job_id))
-		 LIMIT 10000 FOR NO KEY UPDATE SKIP LOCKED);
+		 LIMIT 10000 FOR NO KEY UPDATE SKIP LOCKED) RETURNING u.id)
+	SELECT array_agg(d.id) INTO v_tasks FROM deferred d;
+	PERFORM payonce.run_note_blocked(v_tasks, b, true);
 END $$;
 
 -- What was reserved may come free: a task fails without a bill, costs less than

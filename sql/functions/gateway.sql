@@ -79,10 +79,9 @@ BEGIN
 	END IF;
 END $$;
 
--- What there is to say to these callers by now; p_all: whatever state their tasks
--- are in, and so to a client that asks how it goes with a task of its own.  One
--- that waits for its budget, or for a person who releases its kind, is canceled:
--- nobody will be there to receive it.  Its Idempotency-Key is free again.
+-- cancel_blocked_calls() and call_states() for a client that asks for its task
+-- p_task, and for the gateway of 0.2.  Without p_task or p_all, only the calls that
+-- have ended or are refused are returned.
 CREATE OR REPLACE FUNCTION payonce.call_answers(p_calls bigint[],
     p_client text DEFAULT NULL, p_task bigint DEFAULT NULL,
     p_all boolean DEFAULT false)
@@ -94,81 +93,27 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 #variable_conflict use_column
 DECLARE
-	v_task		bigint;
-	v_blocked	bigint[];
-	v_dropped	constant text := 'not sent: its kind was held, or a budget was spent';
+	v_is_refused	boolean;
 BEGIN
 	IF p_task IS NOT NULL THEN
 		p_calls := ARRAY(SELECT c.id FROM payonce.call c
 		    WHERE c.task_id = p_task AND c.client = p_client LIMIT 1);
 		p_all := true;
 	END IF;
+	v_is_refused := payonce.cancel_blocked_calls(p_calls);
 	FOR call_id, task_id, status, reason, detail, output, http_status, type,
 	    kind, model, is_over, files, age_s IN
-	SELECT c.id, t.id, CASE WHEN t.purged_at IS NOT NULL AND t.id = p_task
-		THEN 'FAILED' ELSE t.status::text END,
-	    CASE WHEN t.purged_at IS NOT NULL THEN 'purged'
-		-- The gateway explains a parked task by its cause.
-		WHEN t.status = 'OUTCOME_UNKNOWN' THEN payonce.parked_cause(t)
-		-- An earlier poll has canceled it, but the caller still waits, so
-		-- that poll's result was lost.  This reason makes the caller retry.
-		WHEN t.status = 'CANCELED' AND t.detail = v_dropped
-		    AND p_all AND p_task IS NULL THEN 'caller_left'
-		ELSE coalesce(h.reason, t.reason) END,
-	    coalesce(h.detail, t.detail),
-	    coalesce(t.result->'output', CASE t.status WHEN 'SUCCEEDED'
-		THEN t.result ELSE t.result->'error' END)::text,
-	    CASE WHEN jsonb_typeof(t.result->'http_status') = 'number'
-		THEN (t.result->>'http_status')::int
-		WHEN h.reason <> 'budget' AND payonce.hold_is_brief(t.kind)
-		THEN 503 END,
-	    t.result #>> '{artifacts,0,type}', t.kind, t.model,
-	    t.finished_at IS NOT NULL OR t.status = 'OUTCOME_UNKNOWN',
-	    (t.result->'artifacts')::text,
-	    extract(epoch FROM now() - t.finished_at)::int
-	  FROM payonce.call c
-	  JOIN payonce.generation_task t ON t.id = c.task_id
-	  LEFT JOIN LATERAL payonce.call_hold(t.kind) h
-	    ON h.reason IS NOT NULL AND t.status = 'PENDING'
-	   AND NOT payonce.is_probe(t.id)
-	   AND NOT payonce.outlasts_hold(c, t.kind)
-	 WHERE c.id = ANY (p_calls)
-	   AND (p_all OR t.finished_at IS NOT NULL
-	    OR t.status = 'OUTCOME_UNKNOWN' OR h.reason IS NOT NULL
-	    OR (t.status = 'PENDING' AND t.reason = 'budget'))
+	SELECT s.call_id, s.task_id, s.status, s.reason, s.detail, s.output,
+	    s.http_status, s.type, s.kind, s.model, s.is_over, s.files, s.age_s
+	  FROM payonce.call_states(p_calls, v_is_refused OR NOT p_all) s
+	 WHERE p_all OR s.is_over OR (s.status = 'PENDING' AND s.reason IS NOT NULL)
 	LOOP
-		IF status = 'PENDING' AND reason IN ('budget', 'kind_held') THEN
-			-- The wait may have just ended, and a host may be claiming it.
-			PERFORM FROM payonce.generation_task t
-			 WHERE t.id = call_answers.task_id AND t.status = 'PENDING'
-			   FOR NO KEY UPDATE SKIP LOCKED;
-			IF FOUND THEN
-				v_blocked := v_blocked || call_id;
-			ELSE
-				CONTINUE WHEN NOT p_all;
-				SELECT NULL, NULL, NULL INTO reason, detail, http_status;
-			END IF;
+		-- Who hears that a task is parked has no answer yet, also where the
+		-- order was answered with a number to ask by.
+		IF status = 'OUTCOME_UNKNOWN' THEN
+			UPDATE payonce.call c SET is_answered = false, gateway = NULL
+			 WHERE c.id = call_id;
 		END IF;
 		RETURN NEXT;
 	END LOOP;
-	-- Exactly those whose callers are told why; a hold may change meanwhile.
-	FOR v_task IN
-		SELECT t.id FROM payonce.call c
-		  JOIN payonce.generation_task t ON t.id = c.task_id
-		 WHERE c.id = ANY (v_blocked) AND t.status = 'PENDING'
-		   AND NOT payonce.is_probe(t.id)
-		   AND NOT payonce.outlasts_hold(c, t.kind)
-	LOOP
-		IF payonce.cancel(v_task) = 'canceled' THEN
-			UPDATE payonce.generation_task t
-			   SET dedupe_key = NULL, detail = v_dropped
-			 WHERE t.id = v_task;
-		END IF;
-	END LOOP;
-	-- Who hears that a task is parked has no answer yet, also where the
-	-- order was answered with a number to ask by.
-	UPDATE payonce.call c SET is_answered = false, gateway = NULL
-	  FROM payonce.generation_task t
-	 WHERE c.id = ANY (p_calls) AND t.id = c.task_id
-	   AND t.status = 'OUTCOME_UNKNOWN';
 END $$;

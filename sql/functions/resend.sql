@@ -317,7 +317,7 @@ RETURNS TABLE (call_id bigint) LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
-	-- call_answers() has let go of them
+	-- call_advance() has let go of them
 	UPDATE payonce.call c SET gateway = p_gateway
 	 WHERE c.id = ANY (p_calls) AND c.gateway IS NULL;
 	PERFORM payonce.resend(ARRAY(SELECT c.task_id FROM payonce.call c

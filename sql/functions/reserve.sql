@@ -11,8 +11,8 @@ END $$;
 
 -- Defers one task, without holding its kind or its customer's other tasks.
 CREATE OR REPLACE FUNCTION payonce.defer_for_budget(p_id bigint,
-    p_until timestamptz, p_why text) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER
+    b payonce.budget, p_has_price boolean, p_until timestamptz, p_why text)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
@@ -21,6 +21,9 @@ BEGIN
 	       run_at = least(p_until, clock_timestamp() + interval '1 day')
 	 WHERE t.id = (SELECT s.id FROM payonce.generation_task s
 		WHERE s.id = p_id FOR NO KEY UPDATE SKIP LOCKED);
+	IF FOUND THEN
+		PERFORM payonce.run_note_blocked(ARRAY[p_id], b, p_has_price);
+	END IF;
 END $$;
 
 -- What a budget has left.  spent includes parked attempts; flying is what the
@@ -209,7 +212,7 @@ BEGIN
 		PERFORM payonce.await_reserved(t, b,
 		    p_spent + p_flying + p_usual >= b.hard);
 	ELSIF p_spent + p_usual <= b.hard AND p_spent < b.hard THEN
-		PERFORM payonce.defer_for_budget(t.id, CASE
+		PERFORM payonce.defer_for_budget(t.id, b, true, CASE
 		    WHEN u.spent + p_need > b.hard THEN payonce.period_end(b.per)
 		    -- Parked tasks are in the way: back off with the task's age.
 		    ELSE clock_timestamp() + least(interval '1 minute',
@@ -336,7 +339,7 @@ BEGIN
 
 		FOREACH b IN ARRAY v_budgets LOOP
 			IF b.hard IS NOT NULL AND v_need IS NULL THEN
-				PERFORM payonce.defer_for_budget(t.id,
+				PERFORM payonce.defer_for_budget(t.id, b, false,
 				    clock_timestamp() + interval '1 minute',
 				    format('budget %s cannot count this request'
 				    '%s; give the budget or kind %s an estimate',

@@ -1,7 +1,7 @@
 -- delivery.sql - an admitted call, until its caller has a response or is gone.
 
 -- These callers left before a response began, so nobody has their task numbers.
--- That undoes what call_polls() did meanwhile, unless a retry has attached.
+-- That undoes what call_advance() did meanwhile, unless a retry has attached.
 CREATE OR REPLACE FUNCTION payonce.call_withdraw(p_calls bigint[]) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -29,10 +29,10 @@ BEGIN
 	 WHERE c.id = ANY (p_delivered || p_undelivered);
 END $$;
 
--- Ends these locked, unmarked tasks and frees their keys.  A caller who still
--- waits for one is told to retry.
-CREATE OR REPLACE FUNCTION payonce.cancel_unsent_calls(p_host text, p_ids bigint[])
-RETURNS void
+-- Ends these locked, unmarked tasks and frees their keys.  With the default reason,
+-- a caller who still waits for one is told to retry.
+CREATE OR REPLACE FUNCTION payonce.cancel_unsent_calls(p_host text, p_ids bigint[],
+    p_reason text DEFAULT 'caller_left', p_detail text DEFAULT NULL) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
@@ -42,10 +42,10 @@ BEGIN
 	END IF;
 	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
 	    reason, host)
-	SELECT t.id, t.attempt, t.status, 'CANCELED', 'caller_left', p_host
+	SELECT t.id, t.attempt, t.status, 'CANCELED', p_reason, p_host
 	  FROM payonce.generation_task t WHERE t.id = ANY (p_ids);
 	UPDATE payonce.generation_task t
-	   SET status = 'CANCELED', reason = 'caller_left', detail = NULL,
+	   SET status = 'CANCELED', reason = p_reason, detail = p_detail,
 	       dedupe_key = NULL, lease_owner = NULL, lease_expires_at = NULL,
 	       finished_at = clock_timestamp(), updated_at = clock_timestamp()
 	 WHERE t.id = ANY (p_ids);
@@ -131,23 +131,83 @@ BEGIN
 	    THEN interval '15 seconds' ELSE interval '2 seconds' END;
 END $$;
 
--- Where the tasks of these calls stand: call_answers() and more.
--- A pending task follows its caller to p_host.  p_queued are calls of
--- asynchronous APIs: where the queue is seconds long, such a call is detached,
--- and its caller gets the task number instead of waiting for a slot.
-CREATE OR REPLACE FUNCTION payonce.call_polls(p_calls bigint[], p_host text,
-    p_queued bigint[])
-RETURNS TABLE (call_id bigint, task_id bigint, status text, reason text,
-    detail text, output text, http_status int, type text, kind text,
-    model text, is_over boolean, files text, age_s int,
-    attempt int, token text, request_id text,
-    is_decided boolean, is_detached boolean, stream text, stream_path text)
+-- Cancels those of these calls that wait for a budget or a held kind, since nobody
+-- would be there to receive their responses.  The task keeps the cause.  A task
+-- that a host is claiming is left alone.  Returns whether any was canceled.
+CREATE OR REPLACE FUNCTION payonce.cancel_blocked_calls(p_calls bigint[]) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
     SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
+DECLARE
+	r	record;
 BEGIN
+	FOR r IN SELECT t.id, h.reason AS hold, coalesce(h.detail, t.detail) AS detail,
+		    payonce.hold_is_brief(t.kind) AS is_brief
+		  FROM payonce.call c
+		  JOIN payonce.generation_task t ON t.id = c.task_id
+		  LEFT JOIN LATERAL payonce.call_hold(t.kind) h
+		    ON h.reason IS NOT NULL AND NOT payonce.is_probe(t.id)
+		 WHERE c.id = ANY (p_calls) AND (t.status = 'PENDING') IS TRUE
+		   AND CASE WHEN h.reason IS NOT NULL OR t.reason = 'budget'
+			THEN NOT payonce.outlasts_hold(c, t.kind) END
+		   FOR NO KEY UPDATE OF t SKIP LOCKED
+	LOOP
+		PERFORM payonce.cancel_unsent_calls(NULL, ARRAY[r.id], CASE
+		    WHEN r.hold = 'kind_held' AND r.is_brief THEN 'blocked_by_outage'
+		    WHEN r.hold = 'kind_held' THEN 'blocked_by_hold'
+		    ELSE coalesce((SELECT e.reason FROM payonce.task_event e
+			WHERE e.task_id = r.id AND r.hold IS NULL
+			  AND payonce.call_refusal(e.reason) IS NOT NULL
+			ORDER BY e.id DESC LIMIT 1), 'blocked_by_budget') END, r.detail);
+		-- The caller is told that nothing is bought, so this must survive a crash.
+		PERFORM set_config('synchronous_commit', NULL, true);
+	END LOOP;
+	RETURN FOUND;
+END $$;
+
+-- The code under which a run counts a call that was canceled for this reason, or
+-- NULL if the reason is not one of cancel_blocked_calls().
+CREATE OR REPLACE FUNCTION payonce.call_refusal(p_reason text) RETURNS text
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT CASE p_reason
+	    WHEN 'blocked_by_hold' THEN 'kind_held'
+	    WHEN 'blocked_by_outage' THEN 'kind_held'
+	    WHEN 'blocked_by_budget' THEN 'budget_exceeded'
+	    WHEN 'blocked_by_run_limit' THEN 'run_limit'
+	    WHEN 'blocked_without_price' THEN 'no_price' END
+$$;
+
+-- Makes the changes that are due for calls whose callers wait.  A parked call
+-- becomes undelivered, a pending task follows its caller to p_host, and a blocked
+-- one is canceled.  p_queued are calls of asynchronous APIs: where the queue is
+-- seconds long, such a call is detached, and its caller gets the task number.
+CREATE OR REPLACE FUNCTION payonce.call_advance(p_calls bigint[], p_host text,
+    p_queued bigint[]) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
+AS $$
+DECLARE
+	v_parked	bigint[];
+	v_pending	bigint[];
+	v_may_block	boolean;
+BEGIN
+	SELECT array_agg(c.id) FILTER (WHERE t.status = 'OUTCOME_UNKNOWN'),
+	    array_agg(c.id) FILTER (WHERE t.status = 'PENDING'),
+	    bool_or(t.reason = 'budget') OR EXISTS (SELECT FROM payonce.kind_hold)
+	  INTO v_parked, v_pending, v_may_block
+	  FROM payonce.call c JOIN payonce.generation_task t ON t.id = c.task_id
+	 WHERE c.id = ANY (p_calls);
+	IF v_parked IS NOT NULL THEN
+		UPDATE payonce.call c SET is_answered = false, gateway = NULL
+		 WHERE c.id = ANY (v_parked) AND NOT payonce.is_rechecking(c.task_id);
+	END IF;
+	IF v_pending IS NULL THEN
+		RETURN;
+	END IF;
 	IF p_queued <> '{}' THEN
 		UPDATE payonce.call c SET is_detached = true
 		 WHERE c.id = ANY (p_queued) AND NOT c.is_detached AND EXISTS (
@@ -170,25 +230,72 @@ BEGIN
 		  JOIN payonce.generation_task t ON t.id = c.task_id,
 		  LATERAL (SELECT CASE WHEN NOT c.is_detached
 			THEN payonce.call_host(p_host, t.kind) ELSE '' END) w(host)
-		 WHERE c.id = ANY (p_calls) AND t.status = 'PENDING'
+		 WHERE c.id = ANY (v_pending) AND t.status = 'PENDING'
 		   AND t.files_host <> '' AND t.files_host <> w.host
 		   FOR NO KEY UPDATE OF t SKIP LOCKED) s
 	 WHERE u.id = s.id;
-	-- The caller of a parked task waits for the outcome of its recheck.
-	IF EXISTS (SELECT FROM payonce.recheck r WHERE r.is_open) THEN
-		p_calls := ARRAY(SELECT c.id FROM payonce.call c
-		    WHERE c.id = ANY (p_calls) AND NOT payonce.is_rechecking(c.task_id));
+	IF v_may_block THEN
+		PERFORM payonce.cancel_blocked_calls(v_pending);
 	END IF;
-	RETURN QUERY
-	SELECT a.*, t.attempt, c.token, t.remote_request_id,
-	    t.decided_by IS NOT NULL,
-	    c.is_detached IS NOT FALSE,
-	    t.result->>'stream', (t.result->'stream_path')::text
-	  FROM payonce.call_answers(p_calls, p_all => true) a
-	  JOIN payonce.call c ON c.id = a.call_id
-	  JOIN payonce.generation_task t ON t.id = c.task_id
-	 -- it has a later snapshot: a task that moved on is seen next time
-	 WHERE a.status = t.status::text
-	    -- It has canceled a blocked task, so only this row has the cause.
-	    OR a.status = 'PENDING' AND a.reason IN ('budget', 'kind_held');
+END $$;
+
+-- The poll: the state of these calls' tasks.  p_is_waiting is false if the client
+-- asks by task number.  For a waiting caller, a call that was canceled as blocked
+-- has the form in which gateways of all releases expect a refusal: PENDING, with
+-- the reason budget or kind_held.  Its output is then the call_refusal().
+CREATE OR REPLACE FUNCTION payonce.call_states(p_calls bigint[], p_is_waiting boolean)
+RETURNS TABLE (call_id bigint, task_id bigint, status text, reason text,
+    detail text, output text, http_status int, type text, kind text,
+    model text, is_over boolean, files text, age_s int,
+    attempt int, token text, request_id text,
+    is_decided boolean, is_detached boolean, stream text, stream_path text)
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
+AS $$
+DECLARE
+	v_refusal	text;
+BEGIN
+	FOR call_id, task_id, status, reason, detail, output, http_status, type, kind,
+	    model, is_over, files, age_s, attempt, token, request_id, is_decided,
+	    is_detached, stream, stream_path IN
+	SELECT c.id, t.id, CASE WHEN t.purged_at IS NOT NULL AND NOT p_is_waiting
+		THEN 'FAILED' ELSE t.status::text END,
+	    CASE WHEN t.purged_at IS NOT NULL THEN 'purged'
+		-- The gateway explains a parked task by its cause.
+		WHEN t.status = 'OUTCOME_UNKNOWN' THEN payonce.parked_cause(t)
+		WHEN t.status <> 'PENDING' THEN t.reason END,
+	    t.detail, coalesce(t.result->'output', CASE t.status WHEN 'SUCCEEDED'
+		THEN t.result ELSE t.result->'error' END)::text,
+	    CASE WHEN jsonb_typeof(t.result->'http_status') = 'number'
+		THEN (t.result->>'http_status')::int END,
+	    t.result #>> '{artifacts,0,type}', t.kind, t.model,
+	    t.finished_at IS NOT NULL OR t.status = 'OUTCOME_UNKNOWN',
+	    (t.result->'artifacts')::text, extract(epoch FROM now() - t.finished_at)::int,
+	    t.attempt, c.token, t.remote_request_id, t.decided_by IS NOT NULL,
+	    c.is_detached IS NOT FALSE, t.result->>'stream', (t.result->'stream_path')::text
+	  FROM payonce.call c JOIN payonce.generation_task t ON t.id = c.task_id
+	 WHERE c.id = ANY (p_calls)
+	   -- The caller of a parked task waits for the outcome of its recheck.
+	   AND CASE WHEN p_is_waiting AND EXISTS (SELECT FROM payonce.recheck r WHERE r.is_open)
+		THEN NOT payonce.is_rechecking(t.id) ELSE true END
+	LOOP
+		IF status = 'CANCELED' THEN
+			v_refusal := payonce.call_refusal(reason);
+			IF v_refusal IS NOT NULL AND p_is_waiting THEN
+				SELECT 'PENDING', false, v_refusal,
+				    CASE v_refusal WHEN 'kind_held' THEN v_refusal ELSE 'budget' END,
+				    CASE reason WHEN 'blocked_by_outage' THEN 503 END
+				  INTO status, is_over, output, reason, http_status;
+			ELSIF v_refusal IS NOT NULL THEN
+				reason := 'canceled';
+			-- Release 0.6.0 stored only this text.  Its caller is told to retry.
+			ELSIF p_is_waiting
+			    AND detail = 'not sent: its kind was held, or a budget was spent' THEN
+				reason := 'caller_left';
+			END IF;
+		END IF;
+		RETURN NEXT;
+	END LOOP;
 END $$;

@@ -137,3 +137,19 @@ BEGIN
 	  FROM payonce.run_summary($1, $2, $3, $4 IS NOT NULL,
 	    jsonb_strip_nulls(jsonb_build_object('limit', $4)), false, '{}', '{}') s;
 END $$;
+
+-- call_advance() and call_states() for the gateways of 0.3.0 to 0.6.0.
+CREATE OR REPLACE FUNCTION payonce.call_polls(p_calls bigint[], p_host text,
+    p_queued bigint[])
+RETURNS TABLE (call_id bigint, task_id bigint, status text, reason text,
+    detail text, output text, http_status int, type text, kind text,
+    model text, is_over boolean, files text, age_s int,
+    attempt int, token text, request_id text,
+    is_decided boolean, is_detached boolean, stream text, stream_path text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	PERFORM payonce.call_advance(p_calls, p_host, p_queued);
+	RETURN QUERY SELECT * FROM payonce.call_states(p_calls, true);
+END $$;

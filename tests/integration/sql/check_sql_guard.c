@@ -371,7 +371,7 @@ START_TEST(search_path_is_pinned)
 	    "response_id,guest_of,in_purge_scope,in_budget_scope,"
 	    "batch_limit_name,"
 	    "gateway_lease_ms,gateway_liveness,gateway_cutoff,"
-	    "call_outcome,call_choice,call_candidates,"
+	    "call_outcome,call_choice,call_candidates,call_refusal,"
 	    "run_print_of,run_n_of,is_unreached,is_unlisted,run_path_covers,"
 	    "refuses_key,run_rebuy_option,run_rebuy_scope,"
 	    "run_key,run_of,amount,period_start,period_end,serves_from}')"),

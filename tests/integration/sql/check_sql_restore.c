@@ -198,7 +198,7 @@ START_TEST(a_hold_cancels_no_call_behind_the_barrier)
 	expect(rows(db), "1 PENDING");
 	pgtest_exec(db, "UPDATE payonce.incarnation SET lifted_at = now()");
 	expect(pgtest_list(db, "%s", answers), "kind_held");
-	expect(rows(db), "1 CANCELED canceled");
+	expect(rows(db), "1 CANCELED blocked_by_hold");
 	PQfinish(db);
 }
 END_TEST
