@@ -101,19 +101,20 @@ call_new(struct gateway *g, struct evhttp_request *request, const char *client,
 	    arc4random());
 	caller_attach(&c->caller, request, on_drained, c);
 	TAILQ_INSERT_TAIL(&g->calls, c, entry);
-	batch_request(g->batch);
+	pipeline_request(g->pipeline);
 	return c;
 }
 
 void
 call_send(struct call *c, const char *sql, int nparams,
-    const char *const *params, const struct buf *bytes, batch_handler *handler)
+    const char *const *params, const struct buf *bytes,
+    pipeline_handler *handler)
 {
 	const bool	 is_large = c->state == CALL_STORE;
 
 	call_move(c, is_large ? CALL_STORING : CALL_ADMITTING);
-	batch_add(is_large ? c->lane->batch : c->gateway->batch, sql, nparams,
-	    params, bytes, handler, c);
+	pipeline_add(is_large ? c->lane->pipeline : c->gateway->pipeline, sql,
+	    nparams, params, bytes, handler, c);
 }
 
 void
@@ -225,5 +226,5 @@ void
 call_flush(struct gateway *g)
 {
 	g->is_flush_due = true;
-	batch_request(g->batch);
+	pipeline_request(g->pipeline);
 }

@@ -105,10 +105,10 @@ void	call_free(struct call *);
 void	call_move(struct call *, enum call_state);
 /* Whether the caller waits, and due_at has come. */
 bool	call_is_due(const struct call *);
-/* Adds the call's statement to its batch, as batch_add() does. */
+/* Adds the call's statement to its pipeline, as pipeline_add() does. */
 void	call_send(struct call *, const char *sql, int nparams,
 	    const char *const *params, const struct buf *bytes,
-	    batch_handler *);
+	    pipeline_handler *);
 /* For the handler: back to the state before call_send(). */
 void	call_return(struct call *);
 /* Hands the envelope to a relay, or fails the call. */
@@ -123,9 +123,9 @@ void	call_flush(struct gateway *);
 
 /* life.c: moves the calls through their states */
 
-/* The fill function of the batch. */
+/* The fill function of the pipeline. */
 void	life_fill(void *gateway);
-/* That of a lane's batch. */
+/* That of a lane's pipeline. */
 void	life_fill_lane(void *lane);
 void	life_tick(struct gateway *);
 /* Another request has come on this connection. */

@@ -37,7 +37,7 @@ on_verdict(evutil_socket_t fd, short what, void *arg)
 		return;
 	if (read(fd, &verdict, 1) == 1 && verdict == CONFIRM_YES) {
 		call_move(c, CALL_ADMIT);
-		batch_request(c->gateway->batch);
+		pipeline_request(c->gateway->pipeline);
 	} else if (verdict == CONFIRM_FORGED)
 		caller_fail(&c->caller, 401, "bad_signature", "The signature "
 		    "or its timestamp is not valid.");

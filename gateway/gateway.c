@@ -165,21 +165,22 @@ gateway_begin(struct event_base *base, void *arg)
 	g->ev_files = event_new(base, fd, EV_READ | EV_PERSIST, on_files, g);
 	g->ev_drain = evsignal_new(base, SIGUSR1, on_drain, g);
 	g->ev_end = evsignal_new(base, SIGUSR2, on_stop, g);
-	g->batch = batch_new(base, g->cli.db, fill, g);
+	g->pipeline = pipeline_new(base, g->cli.db, fill, g);
 	if (g->ev_tick == NULL || g->ev_files == NULL || g->ev_drain == NULL ||
 	    g->ev_end == NULL || event_add(g->ev_end, NULL) == -1 ||
-	    g->batch == NULL || event_add(g->ev_files, NULL) == -1 ||
+	    g->pipeline == NULL || event_add(g->ev_files, NULL) == -1 ||
 	    event_add(g->ev_drain, NULL) == -1 || pass_open(g) != 0)
 		fatalx("out of memory at startup");
 	for (struct lane *l = g->lanes; l < g->lanes + LANES; l++) {
 		l->gateway = g;
-		l->batch = batch_new_like(base, g->cli.db, life_fill_lane, l);
-		if (l->batch == NULL)
+		l->pipeline = pipeline_new_like(base, g->cli.db, life_fill_lane,
+		    l);
+		if (l->pipeline == NULL)
 			fatalx("out of memory at startup");
 	}
 	find_host(g);
 	service_confine_server(&g->cli, g->conf, g->bodies);
-	g->cli.db = NULL;	/* the batch has it */
+	g->cli.db = NULL;	/* the pipeline has it */
 	(void)sigemptyset(&drain);
 	(void)sigaddset(&drain, SIGUSR1);
 	(void)sigprocmask(SIG_UNBLOCK, &drain, NULL);
@@ -194,9 +195,9 @@ gateway_end(void *arg)
 	if (g->base == NULL)
 		return;
 	pass_close(g);
-	batch_free(g->batch);
+	pipeline_free(g->pipeline);
 	for (int i = 0; i < LANES; i++)
-		batch_free(g->lanes[i].batch);
+		pipeline_free(g->lanes[i].pipeline);
 	life_end(g);
 	event_free(g->ev_tick);
 	event_free(g->ev_files);

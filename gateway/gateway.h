@@ -24,7 +24,7 @@
 #define ID_TEXT	24
 #define LANES	2
 
-struct batch;
+struct pipeline;
 struct call;
 struct http;
 struct keys;
@@ -35,7 +35,7 @@ struct reader;
 struct lane {
 	struct gateway	*gateway;
 	struct reader	*reader;
-	struct batch	*batch;
+	struct pipeline	*pipeline;
 	struct mono	 stored_at;	/* of its last commit */
 };
 
@@ -58,9 +58,9 @@ struct gateway {
 	struct mono		 busy_at, stale_check_at;
 	char			 host[256];	/* payonced's name for it */
 
-	struct batch		*batch;
+	struct pipeline		*pipeline;
 	struct lane		 lanes[LANES];
-	struct mono		 now;		/* when the batch was filled */
+	struct mono		 now;		/* of the pipeline's fill */
 	bool			 is_flush_due;
 	bool			 is_tick_due;	/* a flush that can wait */
 	struct mono		 filled_at;	/* the last transaction */

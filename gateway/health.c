@@ -52,7 +52,7 @@ health_take(struct gateway *g, struct evhttp_request *request)
 		if (nprobes == 0)
 			deadline = mono_add_ms(mono_now(), TIMEOUT_MS);
 		probes[nprobes++] = request;
-		batch_request(g->batch);
+		pipeline_request(g->pipeline);
 	}
 	return true;
 }
@@ -63,7 +63,8 @@ health_fill(struct gateway *g)
 	static const char *const none[] = { NULL };
 
 	if (nprobes > 0)
-		batch_add(g->batch, "SELECT WHERE NOT pg_is_in_recovery()", 0,
+		pipeline_add(g->pipeline,
+		    "SELECT WHERE NOT pg_is_in_recovery()", 0,
 		    none, NULL, on_result, NULL);
 }
 

@@ -108,7 +108,8 @@ joint_admit(struct call *first)
 	}
 	/* Without memory the list is empty, and each call goes alone. */
 	is_built = is_built && buf_putc(&list, ']') == 0;
-	batch_add(g->batch, "SELECT * FROM payonce.call_admit_joint($1, $2, "
+	pipeline_add(g->pipeline,
+	    "SELECT * FROM payonce.call_admit_joint($1, $2, "
 	    "$3, $4, $5, $6)", 5, (const char *[]){ g->number, g->host,
 	    first->route.kind->name, first->route.kind->prefix,
 	    is_built ? buf_text(&list) : "[]" }, &requests, on_admitted, first);

@@ -124,7 +124,7 @@ lane_enter(struct call *c)
 {
 	call_move(c, CALL_STORE);
 	c->lane = lane_of(c);
-	batch_request(c->lane->batch);
+	pipeline_request(c->lane->pipeline);
 }
 
 void

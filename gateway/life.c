@@ -80,7 +80,7 @@ step_admit(struct call *c)
 		[CALL_CALLBACK] = callback_admit
 	};
 
-	if (!call_is_due(c) || batch_is_full(c->gateway->batch) ||
+	if (!call_is_due(c) || pipeline_is_full(c->gateway->pipeline) ||
 	    repeats_unreported(c))
 		return;
 	if (c->run.step != RUN_NONE)
@@ -121,7 +121,7 @@ tick_admit(struct call *c)
 static void
 tick_store(struct call *c)
 {
-	batch_request(c->lane->batch);
+	pipeline_request(c->lane->pipeline);
 	if (mono_diff_ms(mono_now(), c->lane->stored_at) > ADMIT_MS)
 		tick_admit(c);
 }
@@ -178,8 +178,8 @@ life_fill_lane(void *arg)
 	l->gateway->now = mono_now();
 	TAILQ_FOREACH(c, &l->gateway->calls, entry)
 		if (c->lane == l && steps[c->state].fill_lane != NULL &&
-		    call_is_due(c) && !batch_is_full(l->batch) &&
-		    batch_bytes(l->batch) < LANE_BYTES)
+		    call_is_due(c) && !pipeline_is_full(l->pipeline) &&
+		    pipeline_bytes(l->pipeline) < LANE_BYTES)
 			steps[c->state].fill_lane(c);
 }
 
@@ -272,7 +272,7 @@ life_tick(struct gateway *g)
 	if (!TAILQ_EMPTY(&g->calls) || buf_left(&g->objects) > 0 ||
 	    buf_left(&g->refusals) > 0) {
 		g->is_tick_due = true;
-		batch_request(g->batch);
+		pipeline_request(g->pipeline);
 	}
 }
 

@@ -33,7 +33,7 @@ bool
 paid_return(struct call *c, const PGresult *res)
 {
 	call_move(c, CALL_ADMIT);
-	batch_request(c->gateway->batch);
+	pipeline_request(c->gateway->pipeline);
 	if (res == NULL || strcmp(c->paid.holder, c->gateway->number) != 0)
 		c->gateway->has_lease = false;
 	if (res == NULL)
@@ -160,8 +160,8 @@ paid_store(struct call *c)
 	else if (!c->gateway->has_lease)
 		call_move(c, CALL_ADMIT);
 	else {
-		batch_add(c->lane->batch, sql, 4, params, &part, on_lane_used,
-		    c->lane);
+		pipeline_add(c->lane->pipeline, sql, 4, params, &part,
+		    on_lane_used, c->lane);
 		send_open(c, buf_text(&input));
 	}
 	buf_done(&part);

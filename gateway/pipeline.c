@@ -30,12 +30,12 @@ static const char	settings_sql[] =
 enum state { UNOPENED, IDLE, BUSY, BACKOFF, CONNECTING };
 
 struct statement {
-	batch_handler	*handler;
+	pipeline_handler	*handler;
 	void		*arg;
 	PGresult	*result;
 };
 
-struct batch {
+struct pipeline {
 	struct event_base	*base;
 	PGconn			*db;
 	void			(*fill)(void *);
@@ -56,295 +56,296 @@ struct batch {
 static void	on_io(evutil_socket_t, short, void *);
 
 static void
-await(struct batch *b, enum state state, short what, int ms)
+await(struct pipeline *p, enum state state, short what, int ms)
 {
 	const struct timeval	 tv = ms_to_timeval(ms);
 
-	b->state = state;
-	if (event_assign(b->ev_io, b->base, what != 0 ? PQsocket(b->db) : -1,
-	    what, on_io, b) == -1 || event_add(b->ev_io, &tv) == -1)
+	p->state = state;
+	if (event_assign(p->ev_io, p->base, what != 0 ? PQsocket(p->db) : -1,
+	    what, on_io, p) == -1 || event_add(p->ev_io, &tv) == -1)
 		fatalx("cannot wait for the database");
 }
 
 static void
-report(struct batch *b, const char *why)
+report(struct pipeline *p, const char *why)
 {
-	if (!b->is_reported)
+	if (!p->is_reported)
 		log_warnx("database: %.*s; retrying", (int)strcspn(why, "\n"),
 		    why);
-	b->is_reported = b->has_error = true;
+	p->is_reported = p->has_error = true;
 }
 
 static void
-finish(struct batch *b)
+finish(struct pipeline *p)
 {
 	struct statement	*s;
 
-	for (s = b->statements; s < b->statements + b->count; s++) {
+	for (s = p->statements; s < p->statements + p->count; s++) {
 		if (s->handler != NULL)
-			s->handler(s->arg, b->has_error ? NULL : s->result);
+			s->handler(s->arg, p->has_error ? NULL : s->result);
 		PQclear(s->result);
 	}
-	b->count = b->answered = 0;
-	b->bytes = 0;
+	p->count = p->answered = 0;
+	p->bytes = 0;
 	/* The primary may be elsewhere by now. */
-	if (text_is_same(PQparameterStatus(b->db, "in_hot_standby"), "on")) {
-		report(b, "the server is a standby");
-		b->is_broken = true;
+	if (text_is_same(PQparameterStatus(p->db, "in_hot_standby"), "on")) {
+		report(p, "the server is a standby");
+		p->is_broken = true;
 	}
-	if (b->has_error)
-		await(b, BACKOFF, 0, RETRY_MS);
+	if (p->has_error)
+		await(p, BACKOFF, 0, RETRY_MS);
 	else {
-		b->is_reported = false;
-		b->state = IDLE;
-		batch_request(b);
+		p->is_reported = false;
+		p->state = IDLE;
+		pipeline_request(p);
 	}
 }
 
 static void
-lose(struct batch *b, const char *why)
+lose(struct pipeline *p, const char *why)
 {
-	report(b, why);
-	b->is_broken = true;
-	finish(b);
+	report(p, why);
+	p->is_broken = true;
+	finish(p);
 }
 
 static void
-flush(struct batch *b)
+flush(struct pipeline *p)
 {
-	int	 rc = PQflush(b->db);
+	int	 rc = PQflush(p->db);
 
 	if (rc == -1)
-		lose(b, PQerrorMessage(b->db));
+		lose(p, PQerrorMessage(p->db));
 	else
-		await(b, BUSY, rc == 1 ? EV_READ | EV_WRITE : EV_READ,
+		await(p, BUSY, rc == 1 ? EV_READ | EV_WRITE : EV_READ,
 		    SILENCE_MS);
 }
 
 static void
-receive(struct batch *b)
+receive(struct pipeline *p)
 {
 	PGresult	*res;
 	int		 nulls = 0;
 
-	if (PQconsumeInput(b->db) == 0) {
-		lose(b, PQerrorMessage(b->db));
+	if (PQconsumeInput(p->db) == 0) {
+		lose(p, PQerrorMessage(p->db));
 		return;
 	}
-	while (nulls < 2 && PQisBusy(b->db) == 0) {
-		if ((res = PQgetResult(b->db)) == NULL) {
+	while (nulls < 2 && PQisBusy(p->db) == 0) {
+		if ((res = PQgetResult(p->db)) == NULL) {
 			nulls++;
 			continue;
 		}
 		nulls = 0;
 		if (PQresultStatus(res) == PGRES_PIPELINE_SYNC) {
 			PQclear(res);
-			finish(b);
+			finish(p);
 			return;
 		}
 		if (PQresultStatus(res) != PGRES_TUPLES_OK)
-			report(b, PQresultErrorMessage(res));
-		if (b->answered < b->count)
-			b->statements[b->answered++].result = res;
+			report(p, PQresultErrorMessage(res));
+		if (p->answered < p->count)
+			p->statements[p->answered++].result = res;
 		else
 			PQclear(res);
 	}
 	if (nulls == 2)
-		lose(b, PQerrorMessage(b->db));
+		lose(p, PQerrorMessage(p->db));
 	else
-		flush(b);
+		flush(p);
 }
 
 static void
-become_idle(struct batch *b)
+become_idle(struct pipeline *p)
 {
-	if (PQsetnonblocking(b->db, 1) != 0 ||
-	    PQenterPipelineMode(b->db) == 0) {
-		lose(b, PQerrorMessage(b->db));
+	if (PQsetnonblocking(p->db, 1) != 0 ||
+	    PQenterPipelineMode(p->db) == 0) {
+		lose(p, PQerrorMessage(p->db));
 		return;
 	}
-	b->is_broken = b->has_error = false;
-	b->state = IDLE;
-	batch_request(b);
+	p->is_broken = p->has_error = false;
+	p->state = IDLE;
+	pipeline_request(p);
 }
 
 static void
 on_connected(void *arg, PGconn *db)
 {
-	struct batch	*b = arg;
+	struct pipeline	*p = arg;
 
-	b->connector = NULL;
-	b->db = db;
+	p->connector = NULL;
+	p->db = db;
 	if (PQstatus(db) == CONNECTION_OK)
-		become_idle(b);
+		become_idle(p);
 	else
-		lose(b, PQerrorMessage(db));
+		lose(p, PQerrorMessage(db));
 }
 
 /* The sandbox hides the files of passwords and services by now. */
 static struct connector *
-connect_like(struct batch *b)
+connect_like(struct pipeline *p)
 {
 	const char	*keys[OPTIONS_MAX] = { "password" };
-	const char	*values[OPTIONS_MAX] = { b->password };
+	const char	*values[OPTIONS_MAX] = { p->password };
 	size_t		 n = 1;
 
-	for (const PQconninfoOption *o = b->options; o->keyword != NULL &&
+	for (const PQconninfoOption *o = p->options; o->keyword != NULL &&
 	    n < OPTIONS_MAX - 1; o++)
 		if (o->val != NULL && strcmp(o->keyword, "service") != 0) {
 			keys[n] = o->keyword;
 			values[n++] = o->val;
 		}
-	return connector_start(b->base, keys, values, on_connected, b);
+	return connector_start(p->base, keys, values, on_connected, p);
 }
 
 static void
-reconnect(struct batch *b)
+reconnect(struct pipeline *p)
 {
-	b->connector = b->db == NULL && b->options != NULL ? connect_like(b) :
-	    connector_reset(b->base, b->db, on_connected, b);
-	if (b->connector == NULL) {
-		lose(b, "cannot start a thread");
+	p->connector = p->db == NULL && p->options != NULL ? connect_like(p) :
+	    connector_reset(p->base, p->db, on_connected, p);
+	if (p->connector == NULL) {
+		lose(p, "cannot start a thread");
 		return;
 	}
-	b->db = NULL;
-	b->state = CONNECTING;
+	p->db = NULL;
+	p->state = CONNECTING;
 }
 
 static void
 on_io(evutil_socket_t fd, short what, void *arg)
 {
-	struct batch	*b = arg;
+	struct pipeline	*p = arg;
 
 	(void)fd;
-	if (b->state == BACKOFF && b->is_broken)
-		reconnect(b);
-	else if (b->state == BACKOFF)
-		become_idle(b);
+	if (p->state == BACKOFF && p->is_broken)
+		reconnect(p);
+	else if (p->state == BACKOFF)
+		become_idle(p);
 	else if (what == EV_TIMEOUT)
-		lose(b, "no response");
+		lose(p, "no response");
 	else
-		receive(b);
+		receive(p);
 }
 
 static void
 on_request(evutil_socket_t fd, short what, void *arg)
 {
-	struct batch	*b = arg;
+	struct pipeline	*p = arg;
 
 	(void)fd;
 	(void)what;
-	if (b->state != IDLE)
+	if (p->state != IDLE)
 		return;
-	b->fill(b->arg);
-	if (b->count == 0)
+	p->fill(p->arg);
+	if (p->count == 0)
 		return;
-	if (b->is_broken || PQpipelineSync(b->db) == 0)
-		lose(b, PQerrorMessage(b->db));
+	if (p->is_broken || PQpipelineSync(p->db) == 0)
+		lose(p, PQerrorMessage(p->db));
 	else
-		flush(b);
+		flush(p);
 }
 
-struct batch *
-batch_new(struct event_base *base, PGconn *db, void (*fill)(void *), void *arg)
+struct pipeline *
+pipeline_new(struct event_base *base, PGconn *db, void (*fill)(void *),
+    void *arg)
 {
-	struct batch	*b = mem_alloc(sizeof(*b));
+	struct pipeline	*p = mem_alloc(sizeof(*p));
 
-	if (b == NULL)
+	if (p == NULL)
 		return NULL;
-	b->base = base;
-	b->db = db;
-	b->fill = fill;
-	b->arg = arg;
-	b->ev_io = evtimer_new(base, on_io, b);
-	b->ev_request = evtimer_new(base, on_request, b);
-	if (b->ev_io == NULL || b->ev_request == NULL) {
-		batch_free(b);
+	p->base = base;
+	p->db = db;
+	p->fill = fill;
+	p->arg = arg;
+	p->ev_io = evtimer_new(base, on_io, p);
+	p->ev_request = evtimer_new(base, on_request, p);
+	if (p->ev_io == NULL || p->ev_request == NULL) {
+		pipeline_free(p);
 		return NULL;
 	}
 	if (db != NULL)
-		become_idle(b);
-	return b;
+		become_idle(p);
+	return p;
 }
 
-struct batch *
-batch_new_like(struct event_base *base, PGconn *db, void (*fill)(void *),
+struct pipeline *
+pipeline_new_like(struct event_base *base, PGconn *db, void (*fill)(void *),
     void *arg)
 {
-	struct batch	*b = batch_new(base, NULL, fill, arg);
+	struct pipeline	*p = pipeline_new(base, NULL, fill, arg);
 
-	if (b == NULL || ((b->options = PQconninfo(db)) != NULL &&
-	    (b->password = mem_strdup(PQpass(db))) != NULL))
-		return b;
-	batch_free(b);
+	if (p == NULL || ((p->options = PQconninfo(db)) != NULL &&
+	    (p->password = mem_strdup(PQpass(db))) != NULL))
+		return p;
+	pipeline_free(p);
 	return NULL;
 }
 
 void
-batch_free(struct batch *b)
+pipeline_free(struct pipeline *p)
 {
-	if (b == NULL)
+	if (p == NULL)
 		return;
-	connector_cancel(b->connector);
-	while (b->answered > 0)
-		PQclear(b->statements[--b->answered].result);
-	if (b->ev_io != NULL)
-		event_free(b->ev_io);
-	if (b->ev_request != NULL)
-		event_free(b->ev_request);
-	PQfinish(b->db);
-	PQconninfoFree(b->options);
-	mem_free(b->password);
-	mem_free(b);
+	connector_cancel(p->connector);
+	while (p->answered > 0)
+		PQclear(p->statements[--p->answered].result);
+	if (p->ev_io != NULL)
+		event_free(p->ev_io);
+	if (p->ev_request != NULL)
+		event_free(p->ev_request);
+	PQfinish(p->db);
+	PQconninfoFree(p->options);
+	mem_free(p->password);
+	mem_free(p);
 }
 
 void
-batch_request(struct batch *b)
+pipeline_request(struct pipeline *p)
 {
-	if (b->state == UNOPENED)
-		reconnect(b);
-	else if (b->state == IDLE)
-		event_active(b->ev_request, EV_TIMEOUT, 0);
+	if (p->state == UNOPENED)
+		reconnect(p);
+	else if (p->state == IDLE)
+		event_active(p->ev_request, EV_TIMEOUT, 0);
 }
 
 void
-batch_add(struct batch *b, const char *sql, int nparams,
-    const char *const *params, const struct buf *bytes, batch_handler *handler,
-    void *arg)
+pipeline_add(struct pipeline *p, const char *sql, int nparams,
+    const char *const *params, const struct buf *bytes,
+    pipeline_handler *handler, void *arg)
 {
 	const char	*values[PARAMS_MAX];
 	int		 lengths[PARAMS_MAX] = { 0 };
 	int		 formats[PARAMS_MAX] = { 0 };
 
-	if (b->count == STATEMENTS_MAX || nparams >= PARAMS_MAX)
+	if (p->count == STATEMENTS_MAX || nparams >= PARAMS_MAX)
 		fatalx("a transaction is too large");
-	if (b->count == 0) {
-		b->statements[b->count++] = (struct statement){ 0 };
-		b->is_broken |= PQsendQueryParams(b->db, settings_sql, 0, NULL,
+	if (p->count == 0) {
+		p->statements[p->count++] = (struct statement){ 0 };
+		p->is_broken |= PQsendQueryParams(p->db, settings_sql, 0, NULL,
 		    NULL, NULL, NULL, 0) == 0;
 	}
 	memcpy(values, params, (size_t)nparams * sizeof(*params));
 	for (int i = 0; i < nparams; i++)
-		b->bytes += params[i] != NULL ? strlen(params[i]) : 0;
+		p->bytes += params[i] != NULL ? strlen(params[i]) : 0;
 	if (bytes != NULL) {
-		b->bytes += buf_left(bytes);
+		p->bytes += buf_left(bytes);
 		values[nparams] = buf_text(bytes);
 		lengths[nparams] = (int)buf_left(bytes);
 		formats[nparams++] = 1;
 	}
-	b->statements[b->count++] = (struct statement){ handler, arg, NULL };
-	b->is_broken |= PQsendQueryParams(b->db, sql, nparams, NULL, values,
+	p->statements[p->count++] = (struct statement){ handler, arg, NULL };
+	p->is_broken |= PQsendQueryParams(p->db, sql, nparams, NULL, values,
 	    lengths, formats, 0) == 0;
 }
 
 bool
-batch_is_full(const struct batch *b)
+pipeline_is_full(const struct pipeline *p)
 {
-	return b->count >= STATEMENTS_USUAL;
+	return p->count >= STATEMENTS_USUAL;
 }
 
 size_t
-batch_bytes(const struct batch *b)
+pipeline_bytes(const struct pipeline *p)
 {
-	return b->bytes;
+	return p->bytes;
 }

@@ -15,35 +15,35 @@
 
 #include "common/buf.h"
 
-struct batch;
+struct pipeline;
 
 /*
- * Called after the commit, in the order of batch_add().  With NULL the
+ * Called after the commit, in the order of pipeline_add().  With NULL the
  * transaction has failed, or its outcome is unknown.
  */
-typedef void	batch_handler(void *arg, const PGresult *);
+typedef void	pipeline_handler(void *arg, const PGresult *);
 
 /* Takes over the connection. */
-struct batch	*batch_new(struct event_base *, PGconn *,
+struct pipeline	*pipeline_new(struct event_base *, PGconn *,
 		    void (*fill)(void *arg), void *arg);
 /* The same with a connection like that one, which opens when it is needed. */
-struct batch	*batch_new_like(struct event_base *, PGconn *,
+struct pipeline	*pipeline_new_like(struct event_base *, PGconn *,
 		    void (*fill)(void *arg), void *arg);
 /* Calls no handler. */
-void	batch_free(struct batch *);
+void	pipeline_free(struct pipeline *);
 /* Has fill called as soon as possible, from the event loop. */
-void	batch_request(struct batch *);
+void	pipeline_request(struct pipeline *);
 /*
  * For fill only.  bytes, if not NULL, is one more parameter.  The commit is
  * asynchronous unless a statement resets synchronous_commit, as each one does
  * that orders or cancels a task.
  */
-void	batch_add(struct batch *, const char *sql, int nparams,
+void	pipeline_add(struct pipeline *, const char *sql, int nparams,
 	    const char *const *params, const struct buf *bytes,
-	    batch_handler *, void *arg);
+	    pipeline_handler *, void *arg);
 /* Whether statements that can wait should be left for the next one. */
-bool	batch_is_full(const struct batch *);
+bool	pipeline_is_full(const struct pipeline *);
 /* The size of the parameters in this transaction so far. */
-size_t	batch_bytes(const struct batch *);
+size_t	pipeline_bytes(const struct pipeline *);
 
 #endif

@@ -252,7 +252,7 @@ static void
 proceed(struct call *c)
 {
 	caller_watch(&c->caller);
-	batch_request(c->gateway->batch);
+	pipeline_request(c->gateway->pipeline);
 	if (c->error != 0)
 		refuse_body(c, c->error);
 	else if (c->type != CALL_API)

@@ -107,7 +107,7 @@ roster_lease(struct gateway *g)
 		(void)snprintf(g->number, sizeof(g->number), "-%u",
 		    1 + arc4random_uniform(INT32_MAX));
 		(void)list_ids(g, is_held, &held);
-		batch_add(g->batch, "SELECT payonce.gateway_enter($1, "
+		pipeline_add(g->pipeline, "SELECT payonce.gateway_enter($1, "
 		    "nullif($2, '')::int, $3, $4, $5)", 5,
 		    (const char *[]){ g->number, former, g->address,
 		    g->listener, buf_text(&held) }, NULL, NULL, NULL);
@@ -115,7 +115,7 @@ roster_lease(struct gateway *g)
 	} else if (mono_is_before(g->now, g->renew_at))
 		return;
 	g->renew_at = mono_add_ms(g->now, RENEW_MS);
-	batch_add(g->batch, g->has_lease ?
+	pipeline_add(g->pipeline, g->has_lease ?
 	    "SELECT payonce.gateway_keep($1, $2, $3)" :
 	    "SELECT payonce.gateway_renew($1, $2, $3), "
 	    "payonce.gateway_lease_ms() AS lease_ms", 3,
@@ -146,10 +146,11 @@ roster_closes(struct gateway *g)
 	const int	 n = list_ids(g, is_delivered, &delivered);
 
 	if (list_ids(g, is_withdrawn, &withdrawn) > 0)
-		batch_add(g->batch, "SELECT payonce.call_withdraw($1)", 1,
+		pipeline_add(g->pipeline, "SELECT payonce.call_withdraw($1)", 1,
 		    (const char *[]){ buf_text(&withdrawn) }, NULL, NULL, NULL);
 	if (n + list_ids(g, is_undelivered, &undelivered) > 0)
-		batch_add(g->batch, "SELECT payonce.call_close($1, $2, $3)", 3,
+		pipeline_add(g->pipeline,
+		    "SELECT payonce.call_close($1, $2, $3)", 3,
 		    (const char *[]){ g->number, buf_text(&delivered),
 		    buf_text(&undelivered) }, NULL, on_closed, g);
 	TAILQ_FOREACH(c, &g->calls, entry)
@@ -180,7 +181,8 @@ void
 roster_objects(struct gateway *g)
 {
 	if ((g->objects_sent = buf_left(&g->objects)) > 0)
-		batch_add(g->batch, "SELECT payonce.call_own(('[' || $1 || "
+		pipeline_add(g->pipeline,
+		    "SELECT payonce.call_own(('[' || $1 || "
 		    "']')::json)", 1,
 		    (const char *[]){ buf_text(&g->objects) + 1 }, NULL,
 		    on_owned, g);
@@ -217,7 +219,8 @@ roster_resends(struct gateway *g)
 		if (wants_resend(c))
 			caller_probe(&c->caller);
 	if (list_ids(g, wants_resend, &ids) > 0)
-		batch_add(g->batch, "SELECT * FROM payonce.call_resend($1, "
+		pipeline_add(g->pipeline,
+		    "SELECT * FROM payonce.call_resend($1, "
 		    "$2)", 2, (const char *[]){ g->number, buf_text(&ids) },
 		    NULL, on_resends, g);
 	TAILQ_FOREACH(c, &g->calls, entry) {
@@ -288,21 +291,21 @@ roster_polls(struct gateway *g)
 			caller_probe(&c->caller);
 	(void)list_ids(g, is_detachable, &async);
 	if ((g->polled = list_ids(g, is_polled, &due)) > 0) {
-		batch_add(g->batch, "SELECT payonce.call_advance($1, $2, "
+		pipeline_add(g->pipeline, "SELECT payonce.call_advance($1, $2, "
 		    "$3)", 3, (const char *[]){ buf_text(&due), g->host,
 		    buf_text(&async) }, NULL, NULL, NULL);
-		batch_add(g->batch, "SELECT * FROM "
+		pipeline_add(g->pipeline, "SELECT * FROM "
 		    "payonce.call_states($1, true)", 1,
 		    (const char *[]){ buf_text(&due) }, NULL, on_polls, g);
 		if (g->misses_calls) {
 			(void)list_ids(g, is_held, &held);
-			batch_add(g->batch, "SELECT * FROM "
+			pipeline_add(g->pipeline, "SELECT * FROM "
 			    "payonce.call_lost($1)", 1, (const char *[]){
 			    buf_text(&held) }, NULL, on_lost, g);
 			buf_done(&held);
 		}
 		if (stop_is_overdue(g))
-			batch_add(g->batch, "SELECT * FROM "
+			pipeline_add(g->pipeline, "SELECT * FROM "
 			    "payonce.call_unleased($1)", 1, (const char *[]){
 			    buf_text(&due) }, NULL, on_unleased, g);
 	}

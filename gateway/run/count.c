@@ -75,7 +75,8 @@ count_send(struct gateway *g)
 		if (c->state != CALL_READ || caller_is_over(&c->caller))
 			count_refusal(c);
 	if ((g->refusals_sent = buf_left(&g->refusals)) > 0)
-		batch_add(g->batch, "SELECT payonce.run_refused(('[' || $1 || "
+		pipeline_add(g->pipeline,
+		    "SELECT payonce.run_refused(('[' || $1 || "
 		    "']')::json)", 1,
 		    (const char *[]){ buf_text(&g->refusals) + 1 }, NULL,
 		    on_counted, g);

@@ -115,7 +115,7 @@ on_taken(void *arg, const PGresult *res)
 	}
 	if (text_is_same(db_text(res, 0, "state"), "PO425")) {
 		c->run.step = RUN_MISS;
-		batch_request(c->gateway->batch);
+		pipeline_request(c->gateway->pipeline);
 		return;
 	}
 	if (call_is_refused(c, res))
@@ -249,7 +249,7 @@ run_closes(struct gateway *g)
 		    SLOT_CLOSING;
 	}
 	if (buf_left(&list) > 0)
-		batch_add(g->batch, "SELECT payonce.run_settle($1, "
+		pipeline_add(g->pipeline, "SELECT payonce.run_settle($1, "
 		    "($2 || ']')::json)", 2, (const char *[]){ g->number,
 		    buf_text(&list) }, NULL, on_closed, g);
 	buf_done(&list);
@@ -281,7 +281,8 @@ run_rebuy(struct call *c)
 			    c->run.rebought_attempt == 0;
 
 	if (c->run.slot != SLOT_NONE)
-		batch_add(c->gateway->batch, "SELECT payonce.run_rebuy($1, $2, "
+		pipeline_add(c->gateway->pipeline,
+		    "SELECT payonce.run_rebuy($1, $2, "
 		    "$3) AS action", 3, (const char *[]){ c->run.token, c->task,
 		    is_retry ? "t" : "f" }, NULL, on_rebuy, c);
 }

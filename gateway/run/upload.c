@@ -126,7 +126,8 @@ upload_drop(struct call *c)
 {
 	if (c->route.url.what == SERVED_FREE && c->order.object != NULL &&
 	    evhttp_request_get_command(c->caller.request) == EVHTTP_REQ_DELETE)
-		batch_add(c->gateway->batch, "SELECT payonce.run_drop_upload("
+		pipeline_add(c->gateway->pipeline,
+		    "SELECT payonce.run_drop_upload("
 		    "$1, $2)", 2, (const char *[]){ c->client,
 		    c->order.object }, NULL, NULL, NULL);
 }
