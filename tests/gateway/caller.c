@@ -85,6 +85,10 @@ gateway_kill(struct rig *r)
 {
 	RIG_CHECK(r, kill(pid, SIGKILL) == 0);
 	RIG_CHECK(r, waitpid(pid, NULL, 0) == pid);
+	/* Its successor ends its lease, which must be committed by then. */
+	rig_wait_sql(r, CALLER_WAIT_MS, "SELECT count(*) = 0 FROM "
+	    "pg_stat_activity WHERE application_name = 'payonce' AND "
+	    "datname = current_database()");
 }
 
 void

@@ -54,6 +54,10 @@ start_with(const char *more)
 	    provider("messages", "anthropic", "openai/v1"),
 	    provider("queue", "fal", "fal"),
 	    provider("predictions", "replicate", "replicate/v1"));
+	rig->lease_s = 90;
+	(void)rig_sql(rig, "CREATE OR REPLACE FUNCTION "
+	    "payonce.gateway_lease_ms() RETURNS int LANGUAGE sql IMMUTABLE "
+	    "AS 'SELECT 3600000'");
 	rig_start(rig);
 	gateway_start(rig);
 }

@@ -22,6 +22,8 @@ EXTRA_DIST += tests/gateway/t_refusals.py
 CI_TESTS += tests/gateway/t_vendors.sh
 EXTRA_DIST += tests/gateway/t_vendors.sh tests/gateway/vendors.py
 CI_TESTS += tests/gateway/t_recorded.sh tests/gateway/t_sdks.sh
+TESTS += tests/gateway/t_choice.py
+CI_TESTS += tests/gateway/t_timers.sh
 gateway_clients = \
 	tests/gateway/clients/accounts.mjs \
 	tests/gateway/clients/ai.mjs \
@@ -43,6 +45,9 @@ EXTRA_DIST += \
 	tests/gateway/erase.py \
 	tests/gateway/t_erase.sh \
 	tests/gateway/t_callback_kills.py \
+	tests/gateway/t_choice.py \
+	tests/gateway/t_timers.sh \
+	tests/gateway/long-lease.sql \
 	tests/gateway/calling.py \
 	tests/gateway/t_callbacks.py \
 	tests/gateway/hosts.py \

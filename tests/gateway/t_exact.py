@@ -28,6 +28,7 @@ LAST = b'data: {"usage":{"prompt_tokens":3,"completion_tokens":5}}\n\ndata: [DON
 OTHER = {"authorization": "Bearer another"}
 PRICE = "cost { price = {'m: in=1 out=10'} }"
 
+v.lengthen_gateway_lease()
 v.configure(
     f'kind peek {{ command = {{"/bin/cat", "{v.SANDBOX}/secrets/openai"}} }}\n',
     v.kind("chat", "openai_chat", "/v1", PRICE),
@@ -392,6 +393,7 @@ class Exact(TestCase):
         seen = self.stream(LAST)
         self.begin(first)
         first.kill()
+        v.sql(f"CALL expire_gateway({first.port})")
         self.finish(self.begin(second)[1], seen)
         state = "SELECT current_user, current_setting('synchronous_commit')"
         self.assertEqual(v.sql(state, database), "payonce|on")

@@ -34,6 +34,7 @@ again()
 }
 
 serve
+sql "$(cat "$srcdir/tests/gateway/long-lease.sql")"
 
 is 'a call' "$(draw '{"prompt": "a fox"}')" 200
 picture

@@ -19,6 +19,7 @@ from harness import sandbox as v  # noqa: E402
 from harness.testcase import TestCase  # noqa: E402
 
 USERS, MARKER = v.SANDBOX / "secrets/gateway.users", v.SANDBOX / "state/gateway.keyed"
+v.lengthen_gateway_lease()
 v.configure(v.kind("chat", "openai_chat", "/v1"))
 v.script((200, v.JSON, {"data": []}))
 

@@ -43,6 +43,7 @@ KINDS = {
     "queue": account("queue", "fal", ""),
 }
 HEAD = re.sub(r"(?m)^gateway .*", "", v.CONF.read_text())
+v.lengthen_gateway_lease()
 v.configure(*KINDS.values())
 
 

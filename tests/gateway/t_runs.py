@@ -61,7 +61,7 @@ def backdate(task, age):
             finished_at = finished_at - interval '{age}' WHERE id = {int(task)}""")
 
 
-class Runs(TestCase):
+class Case(TestCase):
     def setUp(self):
         self.tag = next(tags)
         self.charges = till.charges[self.tag]
@@ -86,6 +86,8 @@ class Runs(TestCase):
         return receive(self.start(*arguments, **options)).status
 
     def report(self, attempt, query="?settled", **options):
+        if query == "?settled":
+            self.settle()  # The gateway itself waits only for a moment.
         return json.loads(call(f"/run/{self.tag}/{attempt}{query}", **options).body)
 
     def hold(self, *attempts, charges=1, **options):
@@ -108,6 +110,38 @@ class Runs(TestCase):
             {"content-type": f"multipart/form-data; boundary={boundary}"}, **options)
         self.assertEqual(response.status, 201, response.body)
         return json.loads(response.body)["id"]
+
+    def stalled(self, attempt):
+        """A stream that has been read up to its stop reason, and its request."""
+        till.gate.clear()
+        request = ((f"/run/{self.tag}/{attempt}" if attempt else "") + CHAT,
+                   {"model": "gpt-4o-mini", "stream": True, "messages": [f"{self.tag} stalls"]})
+        connection = send(*request)
+        self.addCleanup(connection.close)
+        reply, text = connection.getresponse(), b""
+        while b'"stop"' not in text:
+            text += reply.read1()
+        return connection, reply, request
+
+    def retry_after_kill(self, expire):
+        lost = self.hold("a", host=south)[0]
+        for process in south.processes():
+            if "gateway" in process.title:
+                processes.send(process, 9)
+        if expire:
+            site.db.execute("CALL expire_gateway(%s)", south.port)
+        retry = self.start("a", "held")
+        till.gate.set()
+        self.assertEqual([self.text(retry)], self.charges)
+        lost.close()
+        processes.wait(lambda: is_serving(south), "the new gateway")
+
+
+class Runs(Case):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        site.db.execute(pathlib.Path(__file__).with_name("long-lease.sql").read_text())
 
     def test_samples_stay_apart_and_are_replayed_in_order(self):
         first = [self.ask("a") for _ in range(4)]
@@ -232,61 +266,12 @@ class Runs(TestCase):
         self.assertEqual([self.text(retry)], self.charges)
 
     def test_a_retry_attaches_after_its_gateway_was_killed(self):
-        lost = self.hold("a", host=south)[0]
-        for process in south.processes():
-            if "gateway" in process.title:
-                processes.send(process, 9)
-        retry = self.start("a", "held")
-        till.gate.set()
-        self.assertEqual([self.text(retry)], self.charges)
-        lost.close()
-        processes.wait(lambda: is_serving(south), "the new gateway")
+        self.retry_after_kill(expire=True)
 
     def test_a_stream_is_replayed_byte_for_byte(self):
         streams = [receive(self.start(attempt, more={"stream": True})).body for attempt in "ab"]
         self.assertEqual((streams[0], len(self.charges)), (streams[1], 1))
         self.assertIn(b"[DONE]", streams[1])
-
-    def sample(self, attempt, words, headers=(), is_slow=False):
-        """Reads a stream up to its stop reason, and closes it."""
-        body = {"model": "gpt-4o-mini", "stream": True, "messages": [f"{self.tag} {words}"]}
-        prefix = f"/run/{self.tag}/{attempt}" if attempt else ""
-        with contextlib.closing(send(prefix + CHAT, body, headers)) as connection:
-            reply, text = connection.getresponse(), b""
-            while reply.status == 200 and b'"stop"' not in text:
-                text += reply.read1()
-            if is_slow:
-                processes.wait(lambda: site.db.ask(
-                    "SELECT FROM payonce.generation_task WHERE id = %s AND finished_at IS NOT NULL",
-                    int(reply.headers["x-payonce-task"])), "the end of the stream")
-            reply.close()
-        return re.findall(rb"gen\d+x", text)[:1]
-
-    def test_samples_stay_apart_if_the_caller_stops_at_the_stop_reason(self):
-        # If the stream stalls, its stop reason is sent without the end.
-        for attempt, (words, count) in itertools.product((None, "a"), (("gap=0.01", 20), ("stalls", 2))):
-            till.gate.clear()
-            samples = [self.sample(attempt, words)[0] for _ in range(count)]
-            self.assertEqual(len(set(samples)), count)
-            self.assertEqual(self.sample(attempt, words, RETRY), samples[-1:])
-            till.gate.set()
-        self.assertEqual(len(self.charges), 44)
-
-    def test_samples_stay_apart_if_a_slow_stream_ends_before_the_caller_closes_it(self):
-        samples = [self.sample(None, "gap=0.2", is_slow=True)[0] for _ in range(2)]
-        self.assertEqual((len(set(samples)), len(self.charges)), (2, 2))
-
-    def stalled(self, attempt):
-        """A stream that has been read up to its stop reason, and its request."""
-        till.gate.clear()
-        request = ((f"/run/{self.tag}/{attempt}" if attempt else "") + CHAT,
-                   {"model": "gpt-4o-mini", "stream": True, "messages": [f"{self.tag} stalls"]})
-        connection = send(*request)
-        self.addCleanup(connection.close)
-        reply, text = connection.getresponse(), b""
-        while b'"stop"' not in text:
-            text += reply.read1()
-        return connection, reply, request
 
     def test_a_stream_that_is_cut_after_its_stop_reason_is_not_bought_again(self):
         for count, attempt in enumerate((None, "a"), 1):
@@ -303,24 +288,6 @@ class Runs(TestCase):
             processes.wait(lambda: is_serving(north), "the gateway")
             north.wait_until_ready()
             self.assertEqual((call(*request).status, len(self.charges)), (424, count))
-
-    def test_a_caller_that_times_out_after_the_stop_reason_gets_the_same_stream(self):
-        connection, reply, request = self.stalled(None)
-        time.sleep(3.5)  # The caller's read timeout.
-        reply.close()
-        connection.close()
-        retry = send(*request)
-        reply = retry.getresponse()
-        till.gate.set()
-        self.assertEqual((b"[DONE]" in reply.read(), len(self.charges)), (True, 1))
-        retry.close()
-
-    def test_the_retry_of_a_refused_sample_does_not_get_the_one_before(self):
-        for attempt in None, "a":
-            first = self.sample(attempt, "")
-            till.errors[self.tag].append((429, "rate_limit"))
-            self.assertEqual(self.sample(attempt, ""), [])
-            self.assertNotIn(self.sample(attempt, "", RETRY), (first, []))
 
     def test_a_retry_may_have_its_members_in_another_order(self):
         def body(order, schema_order=1):
@@ -434,6 +401,8 @@ class Runs(TestCase):
         self.ask("a")
         self.assertEqual([self.status("b") for _ in range(3)], [200, 200, 402])
         self.assertEqual((self.report("b")["bought"], len(self.charges)), (1, 2))
+        causes = processes.wait(lambda: self.report("b")["causes"], "the refusal")
+        self.assertEqual([cause["code"] for cause in causes], ["run_limit"])
         self.assertEqual(self.status("a", name="unlimited"), 200)
         self.report("c", "?limit=none", method="PUT")
         self.assertEqual([self.status("c") for _ in range(3)], [200] * 3)
@@ -499,11 +468,65 @@ class Runs(TestCase):
         self.assertEqual(self.ask("a", name="%C3%A4%20b%2F1"), self.ask("b", name="%c3%a4%20b%2f1"))
 
 
+class Timers(Case):
+    """These depend on real time, so only t_timers.sh runs them."""
+
+    def test_the_lease_of_a_killed_gateway_expires(self):
+        self.retry_after_kill(expire=False)
+
+    def sample(self, attempt, words, headers=(), is_slow=False):
+        """Reads a stream up to its stop reason, and closes it."""
+        body = {"model": "gpt-4o-mini", "stream": True, "messages": [f"{self.tag} {words}"]}
+        prefix = f"/run/{self.tag}/{attempt}" if attempt else ""
+        with contextlib.closing(send(prefix + CHAT, body, headers)) as connection:
+            reply, text = connection.getresponse(), b""
+            while reply.status == 200 and b'"stop"' not in text:
+                text += reply.read1()
+            if is_slow:
+                processes.wait(lambda: site.db.ask(
+                    "SELECT FROM payonce.generation_task WHERE id = %s AND finished_at IS NOT NULL",
+                    int(reply.headers["x-payonce-task"])), "the end of the stream")
+            reply.close()
+        return re.findall(rb"gen\d+x", text)[:1]
+
+    def test_samples_stay_apart_if_the_caller_stops_at_the_stop_reason(self):
+        # If the stream stalls, its stop reason is sent without the end.
+        for attempt, (words, count) in itertools.product((None, "a"), (("gap=0.01", 20), ("stalls", 2))):
+            till.gate.clear()
+            samples = [self.sample(attempt, words)[0] for _ in range(count)]
+            self.assertEqual(len(set(samples)), count)
+            self.assertEqual(self.sample(attempt, words, RETRY), samples[-1:])
+            till.gate.set()
+        self.assertEqual(len(self.charges), 44)
+
+    def test_samples_stay_apart_if_a_slow_stream_ends_before_the_caller_closes_it(self):
+        samples = [self.sample(None, "gap=0.2", is_slow=True)[0] for _ in range(2)]
+        self.assertEqual((len(set(samples)), len(self.charges)), (2, 2))
+
+    def test_a_caller_that_times_out_after_the_stop_reason_gets_the_same_stream(self):
+        connection, reply, request = self.stalled(None)
+        time.sleep(3.5)  # The caller's read timeout.
+        reply.close()
+        connection.close()
+        retry = send(*request)
+        reply = retry.getresponse()
+        till.gate.set()
+        self.assertEqual((b"[DONE]" in reply.read(), len(self.charges)), (True, 1))
+        retry.close()
+
+    def test_the_retry_of_a_refused_sample_does_not_get_the_one_before(self):
+        for attempt in None, "a":
+            first = self.sample(attempt, "")
+            till.errors[self.tag].append((429, "rate_limit"))
+            self.assertEqual(self.sample(attempt, ""), [])
+            self.assertNotIn(self.sample(attempt, "", RETRY), (first, []))
+
+
 till = Till()
 with temporary() as site:
-    site.settings = site.settings.replace(site.vendor.url, till.url)
+    site.settings = site.settings.replace(site.vendor.url, till.url).replace(f"lease = {site.lease}", "lease = 60")
     site.create()
     north, south = site.add_host("north"), site.add_host("south")
     north.wait_until_ready()
     south.wait_until_ready()
-    unittest.main(warnings="ignore")
+    unittest.main(defaultTest="Runs", warnings="ignore")

@@ -85,6 +85,11 @@ def configure(*kinds, lease=60):
         AND (kind NOT IN ('chat', 'responses') OR model IS DISTINCT FROM 'gpt-5.4-mini')"""))
 
 
+def lengthen_gateway_lease():
+    """A gateway then counts as alive until the test calls expire_gateway() in SQL."""
+    sql((pathlib.Path(__file__).resolve().parents[2] / "gateway/long-lease.sql").read_text())
+
+
 class Gateway:
     def __init__(self, conf=CONF):
         self.conf, self.port = conf, free_port()
