@@ -53,6 +53,8 @@ class Clips(Handler):
             clips.gate.wait()
         if fault in ("lost", "dropped"):
             self.close_connection = True
+        elif fault == "page":
+            self.reply(404, b"<html>Not Found</html>", "text/html")
         elif isinstance(fault, int):
             self.reply(fault, {"error": f"the {request} is out of order"})
         else:
@@ -203,6 +205,10 @@ class Polls(Case):
         paste(plain(out))
         self.assert_delivered()
 
+    def test_the_404_page_of_a_proxy_buys_nothing(self):
+        clips.faults["poll"] = "page"
+        self.assertEqual(paid(self.batch()), [])
+
     def test_an_attempt_without_a_recorded_key_needs_a_person(self):
         clips.faults["poll"] = 404
         self.batch()
@@ -236,6 +242,10 @@ class Downloads(Case):
         restart()
         paste(plain(out))
         self.assert_delivered()
+
+    def test_a_refused_download_buys_nothing(self):
+        clips.faults["download"] = 403
+        self.assertEqual(paid(self.batch()), [])
 
     def test_an_expired_file_is_bought_unless_it_is_back(self):
         for bills in 1, 2:
@@ -363,8 +373,15 @@ class VendorBatches(Case):
                 self.assert_answered()
 
     def test_one_with_empty_results_parks_and_is_found_once_they_appear(self):
+        reads = collections.Counter()
+
+        def empty_results(_, url):
+            # Look-ups are at least a second apart, so only one that ignores find_for gets the results.
+            reads[url] += 1
+            return (200, {}, "\n") if url.endswith("/results") and reads[url] <= 8 else None
+
         self.addCleanup(site.batches.reset)
-        site.batches.override = lambda _, url: (200, {}, "\n") if url.endswith("/results") else None
+        site.batches.override = empty_results
         for out in self.park("claude", "lose"), self.batch("--retry-parked"):
             self.assertIn("only its results can tell", " ".join(out.split()))
             self.assertEqual(paid(out), [])

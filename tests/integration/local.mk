@@ -23,6 +23,9 @@ sql_programs = \
 EXTRA_PROGRAMS += $(life_programs) $(sql_programs)
 TESTS += $(life_programs) $(sql_programs)
 
+TESTS += tests/integration/sql/t_laws.py
+EXTRA_DIST += tests/integration/sql/t_laws.py
+
 # These fill large tables to check the plans of queries.
 plan_programs = \
 	tests/integration/sql/check_sql_big \

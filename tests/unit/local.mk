@@ -4,6 +4,7 @@ unit_programs = \
 	tests/unit/cli/check_readers \
 	tests/unit/cli/check_term \
 	tests/unit/common/check_buf \
+	tests/unit/common/check_causes \
 	tests/unit/common/check_codec \
 	tests/unit/common/check_conf \
 	tests/unit/common/check_legacy \
@@ -35,16 +36,19 @@ unit_programs = \
 	tests/unit/supervisor/check_child_fsm \
 	tests/unit/supervisor/check_lease \
 	tests/unit/supervisor/check_pace \
+	tests/unit/supervisor/check_recover \
 	tests/unit/supervisor/check_refusal \
 	tests/unit/supervisor/check_restart \
 	tests/unit/supervisor/check_task_fsm \
 	tests/unit/worker/check_artifact \
 	tests/unit/worker/check_body \
+	tests/unit/worker/check_clocks \
 	tests/unit/worker/check_failure \
 	tests/unit/worker/check_flush \
 	tests/unit/worker/check_gate \
 	tests/unit/worker/check_outcome \
 	tests/unit/worker/check_peer \
+	tests/unit/worker/check_poll_times \
 	tests/unit/worker/check_proxy \
 	tests/unit/worker/check_result \
 	tests/unit/worker/check_shortage

@@ -287,6 +287,8 @@ START_TEST(test_replay_before_reaping)
 	    "pid <> pg_backend_pid()");
 	rig_wait_sql(rig, 20000, "SELECT count(*) = 1 FROM payonce.host h JOIN "
 	    "payonce.incarnation i ON i.id = h.reported AND why = 'timeline'");
+	ck_assert_int_eq(rig_sql_int(rig, "SELECT count(*) FROM "
+	    "payonce.task_event WHERE reason = 'receipt_recollected'"), 0);
 	(void)kill(worker, SIGKILL);	/* the supervisor may have done so */
 	forget_lift_barrier();
 	rig_wait_status(rig, task, "SUCCEEDED", 30000);

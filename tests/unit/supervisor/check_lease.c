@@ -112,6 +112,25 @@ START_TEST(test_renewed)
 }
 END_TEST
 
+/* A worker that may be hanging keeps the deadline that it has. */
+START_TEST(test_silent_worker_is_not_renewed)
+{
+	static const char *const row[] = { "id", "7", "cancel_requested", "f",
+	    NULL };
+	struct db_call *call = NULL;
+	PGresult *res = answer(row);
+
+	worker.has_beaten = false;
+	task->deadline.ns = 1234;
+	renew_run(&super);
+	call = TAILQ_FIRST(&super.db->calls);
+	ck_assert_ptr_nonnull(call);
+	call->fn(&super, DB_OK, res, call->arg);
+	ck_assert_int_eq(task->deadline.ns, 1234);
+	PQclear(res);
+}
+END_TEST
+
 /* A renewal without memory is tried again, with all who had beaten. */
 START_TEST(test_renew_without_memory)
 {
@@ -152,6 +171,7 @@ main(void)
 	tcase_add_checked_fixture(tc, setup, NULL);
 	tcase_add_test(tc, test_claimed);
 	tcase_add_test(tc, test_renewed);
+	tcase_add_test(tc, test_silent_worker_is_not_renewed);
 	tcase_add_test(tc, test_renew_without_memory);
 	tcase_add_test(tc, test_no_memory_for_a_pool);
 	suite_add_tcase(s, tc);
