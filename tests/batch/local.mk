@@ -13,8 +13,8 @@ EXTRA_DIST += tests/batch/t_half_wanted.sh tests/batch/half_wanted.py \
 EXTRA_DIST += tests/batch/t_half.sh tests/batch/half.py tests/batch/half_rig.py \
 	tests/batch/bench_half.py tests/batch/bench_pictures.py \
 	tests/batch/half_sdk.py
-CI_TESTS += tests/batch/t_paid_once.py
-EXTRA_DIST += tests/batch/t_paid_once.py
+CI_TESTS += tests/batch/t_paid_once.py tests/batch/t_released_keys.py
+EXTRA_DIST += tests/batch/t_paid_once.py tests/batch/t_released_keys.py
 EXTRA_DIST += tests/batch/t_batch.sh tests/batch/t_shop.sh tests/batch/rig.py \
 	tests/batch/batch.py tests/batch/shop.py tests/batch/pages.mjs \
 	tests/batch/bench.py tests/batch/saved tests/batch/t_text.sh \

@@ -1,6 +1,7 @@
 # tests/unit: one program for one module
 unit_programs = \
 	tests/unit/cli/check_cli \
+	tests/unit/cli/check_old_states \
 	tests/unit/cli/check_readers \
 	tests/unit/cli/check_term \
 	tests/unit/common/check_buf \
@@ -19,6 +20,7 @@ unit_programs = \
 	tests/unit/common/check_quota \
 	tests/unit/common/check_provider \
 	tests/unit/common/check_receipt \
+	tests/unit/common/check_receipt_formats \
 	tests/unit/common/check_receipt_scan \
 	tests/unit/common/check_receipt_sync \
 	tests/unit/common/check_recovery \
