@@ -43,6 +43,27 @@ $places
 END
 }
 
+# Each law in doc/DESIGN.md names functions and tests, and all of them exist.
+check_laws() {
+	list=doc/DESIGN.md
+	laws=$(sed -n '/^## 1\. /,/^## 2\. /p' "$dir/$list")
+	[ -n "$laws" ] || say 'section 1 is missing'
+	for law in $(echo "$laws" | sed -n 's/^\([0-9][0-9]*\)\. .*/\1/p'); do
+		row=$(echo "$laws" | grep "^| $law | .*(). | ..* |\$") ||
+		    say "law $law lacks a function or a test"
+		for name in $(echo "${row#| "$law"}" | tr -d '|`,'); do
+			case $name in
+			payonce.*) grep -rqF "REPLACE FUNCTION ${name%?}" \
+			    "$dir/sql/functions" ;;
+			*'()') grep -rq --include='*.c' "^${name%?}" "$dir/cli" \
+			    "$dir/common" "$dir/supervisor" "$dir/worker" ;;
+			*) [ -n "$(find "$dir/tests" -name "$name")" ] ;;
+			esac || say "law $law: $name does not exist"
+		done
+	done
+}
+
+check_laws
 hold SECURITY.md 20
 hold doc/PROMISE.md 40
 exit $bad
