@@ -334,8 +334,8 @@ provider_bound(const struct provider *p, const struct task_context *task,
 	if (p->cost.format == NULL && p->cost.bounds.count == 0 &&
 	    listed_formula(p, task->model) == FORMULA_NONE) {
 		b->caveat = provider_vendor(p).at != NULL &&
-		    provider_price_source(p, task->model) == NULL ? no_price :
-		    no_rule;
+		    provider_price_source(p, task->model) == PRICE_NONE ?
+		    no_price : no_rule;
 		return 0;
 	}
 	buf_init(&input, 6 * task->input_len + 64);
@@ -362,7 +362,7 @@ provider_bound_caveat(const struct provider *p, const char *model)
 	struct bound_rule	 r;
 	size_t			 i;
 
-	if (model != NULL && provider_price_source(p, model) == NULL)
+	if (model != NULL && provider_price_source(p, model) == PRICE_NONE)
 		return no_price;
 	/* Each request for a listed model has its own caveat, if any. */
 	if (model == NULL && provider_vendor(p).at != NULL)
@@ -387,5 +387,5 @@ provider_can_reserve(const struct provider *p, const char *model)
 		return true;
 	if (p->cost.format == NULL)
 		return provider_bound(p, &task, &b) == 0 && b.amount[0] != '\0';
-	return model != NULL && provider_price_source(p, model) != NULL;
+	return model != NULL && provider_price_source(p, model) != PRICE_NONE;
 }

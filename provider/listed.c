@@ -180,7 +180,7 @@ provider_listing(const struct provider *p, const char *model,
 	return s.entry;
 }
 
-const char *
+enum price_source
 provider_price_source(const struct provider *p, const char *model)
 {
 	const struct task_context	 task = { .model = model,
@@ -188,12 +188,12 @@ provider_price_source(const struct provider *p, const char *model)
 	struct slice			 vendor;
 
 	if (p->cost.values.count > 0)
-		return "the response";
+		return PRICE_RESPONSE;
 	if (cost_price_for(&p->cost, &task) != NULL)
-		return "cost.price";
+		return PRICE_FIXED;
 	if (provider_listing(p, model, &vendor).at == NULL)
-		return NULL;
-	return vendor.at != NULL ? "the price list" : "cost.rates";
+		return PRICE_NONE;
+	return vendor.at != NULL ? PRICE_LISTED : PRICE_RATES;
 }
 
 struct slice

@@ -7,6 +7,14 @@
 #include "provider/pricelist.h"
 #include "provider/provider.h"
 
+enum price_source {
+	PRICE_NONE,
+	PRICE_RESPONSE,		/* the provider states it */
+	PRICE_FIXED,		/* cost.price */
+	PRICE_RATES,		/* cost.rates */
+	PRICE_LISTED		/* the price list */
+};
+
 struct bound {
 	char		 amount[DECIMAL_MAX];	/* "": unknown */
 	/* With the model's maxima for what the request leaves open, or "". */
@@ -26,8 +34,8 @@ int		 provider_import_prices(struct provider *, struct desc *,
 /* The model's entry; *ret_vendor is absent for the operator's cost.rates. */
 struct slice	 provider_listing(const struct provider *, const char *model,
 		    struct slice *ret_vendor);
-/* Where a model's cost comes from, for people; NULL: it is unpriced. */
-const char	*provider_price_source(const struct provider *,
+/* Where a model's cost comes from. */
+enum price_source provider_price_source(const struct provider *,
 		    const char *model);
 
 /* estimates.c */

@@ -34,6 +34,7 @@
 static int	make_roles(PGconn *, char **);
 static int	try_roles(PGconn *, char **);
 static int	upgrade(PGconn *, size_t *, char **);
+static int	exec_format1(PGconn *, const char *, char **);
 static int	upgrade_format1(PGconn *, char **);
 static int	count_applied(PGconn *, size_t *, char **);
 static int	check_row(PGresult *, int, char **);
@@ -146,22 +147,30 @@ upgrade(PGconn *conn, size_t *ret_have, char **ret_error)
 	if (rc == 0)
 		rc = apply_functions(conn, ret_error);
 	if (rc == 0 && is_format1)
-		rc = exec_ok(conn, sql_format1_attach, FORMAT1, ret_error);
+		rc = exec_format1(conn, sql_format1_attach, ret_error);
 	if (rc == 0)
 		rc = exec_ok(conn, sql_restore_grants, "grants", ret_error);
 	return rc;
+}
+
+static int
+exec_format1(PGconn *conn, const char *sql, char **ret_error)
+{
+	int	rc = exec_ok(conn, sql, FORMAT1, ret_error);
+
+	return rc == PO_EIO ? PO_EINVAL : rc;
 }
 
 /* Takes the tables of release 6937d36 to the baseline. */
 static int
 upgrade_format1(PGconn *conn, char **ret_error)
 {
-	int	rc = exec_ok(conn, sql_format1_detach, FORMAT1, ret_error);
+	int	rc = exec_format1(conn, sql_format1_detach, ret_error);
 
 	if (rc == 0)
 		rc = apply_migrations(conn, 0, BASELINE_VERSION, ret_error);
 	if (rc == 0)
-		rc = exec_ok(conn, sql_format1_copy, FORMAT1, ret_error);
+		rc = exec_format1(conn, sql_format1_copy, ret_error);
 	return rc;
 }
 

@@ -89,7 +89,7 @@ remedy_migrate(int rc, const char *error)
 	if (rc == PO_EVERSION)
 		return "use a payonce as new as the schema; keep this "
 		    "database, whose dedupe keys prevent second charges";
-	if (error != NULL && strstr(error, "release 6937d36") != NULL)
+	if (rc == PO_EINVAL)
 		return "nothing was changed; correct that and run `payonce "
 		    "migrate` again (see UPGRADING.md)";
 	if (rc == PO_EPERM)

@@ -145,6 +145,7 @@ struct row {
 	char		 delimiter;
 	bool		 is_former;	/* as an earlier release read it */
 	const struct field *name;	/* NULL: named by its number */
+	bool		 repeats_name;	/* an earlier row has the same one */
 	char		 error[512];
 };
 

@@ -58,7 +58,7 @@ is_row(const char *word, const struct row *r, const char *name)
 
 	word += strspn(word, " ");
 	return (r->name != NULL && strcmp(word, r->name->text) == 0 &&
-	    strstr(name, " (line ") == NULL) ||
+	    !r->repeats_name) ||
 	    (strncasecmp(word, name, len) == 0 && (word[len] == '\0' ||
 	    (strrchr(word, '.') == word + len && attach_is_media_path(word))));
 }

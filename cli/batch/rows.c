@@ -71,7 +71,8 @@ name_row(struct reader *r, char name[ROW_NAME_MAX + 1])
 		key_put_name(r->row.name->text, name);
 	if ((s = key_see(b, name, r->row.line)) == NULL)
 		return complain(r, "out of memory");
-	if (++s->count > 1 && is_lax)
+	r->row.repeats_name = ++s->count > 1;
+	if (r->row.repeats_name && is_lax)
 		(void)snprintf(name + strlen(name), 20, " (line %zu)",
 		    r->row.line);
 	return s->count == 1 || is_lax || complain(r, "the name \"%s\" is "

@@ -308,7 +308,8 @@ class Check:
             def is_sent() -> bool:
                 time.sleep(0.5)
                 with contextlib.suppress(Verdict):  # The database may not be ready yet.
-                    return "to buy" in command.text(0) and self.totals("lost-batch")[0] > 0
+                    has_started = command.text(0) and (self.dir / "lost-batch.out/.payonce-batch").exists()
+                    return bool(has_started) and self.totals("lost-batch")[0] > 0
                 return False
 
             wait_for(is_sent, command.process, time.monotonic() + CALL_SECONDS)

@@ -84,13 +84,13 @@ static void
 describe(const struct provider *p, const char *model, struct price_summary *s)
 {
 	const struct rate_query	 q = { time(NULL), "", 0, { "{}", 2 } };
-	const char		*source = provider_price_source(p, model);
+	const enum price_source	 source = provider_price_source(p, model);
 	char			 each[DECIMAL_MAX], in[80], out[80];
 	struct slice		 vendor;
 	struct rates		 rates;
 
 	*s = (struct price_summary){ .text = "" };
-	if (source != NULL && strcmp(source, "cost.price") == 0) {
+	if (source == PRICE_FIXED) {
 		(void)strlcpy(s->text, "set by cost.price", PRICE_MAX);
 		return;
 	}
@@ -109,8 +109,8 @@ describe(const struct provider *p, const char *model, struct price_summary *s)
 		words_money(each, "USD", in, sizeof(in));
 		(void)snprintf(s->text, PRICE_MAX, "%s per second", in);
 	} else {
-		(void)strlcpy(s->text, source == NULL ? "unknown" :
-		    strcmp(source, "the response") == 0 ?
+		(void)strlcpy(s->text, source == PRICE_NONE ? "unknown" :
+		    source == PRICE_RESPONSE ?
 		    "stated in the response" : "depends on the request",
 		    PRICE_MAX);
 	}

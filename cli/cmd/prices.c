@@ -225,10 +225,15 @@ load(struct cli *cli, const struct conf *conf, int argc, char **argv,
 static void
 show(const struct cli *cli, const struct conf_provider *cp, const char *model)
 {
-	const char	*source = provider_price_source(cp->provider, model);
+	static const char *const names[] = {
+		[PRICE_RESPONSE] = "the response", [PRICE_FIXED] = "cost.price",
+		[PRICE_RATES] = "cost.rates", [PRICE_LISTED] = "the price list"
+	};
+	enum price_source from = provider_price_source(cp->provider, model);
+	const char	*source = names[from];
 	struct slice	 vendor = { 0 }, entry = { 0 };
 
-	if (!text_is_same(source, "cost.price"))
+	if (from != PRICE_FIXED)
 		entry = provider_listing(cp->provider, model, &vendor);
 	if (cli->is_json) {
 		prices_put_json("{\"provider\":", slice_of(cp->desc->name));

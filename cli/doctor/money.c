@@ -57,7 +57,8 @@ static void
 check_prices(struct doctor *d)
 {
 	const struct conf_provider	*p, *stale = NULL;
-	const char			*name, *model, *source;
+	const char			*name, *model;
+	enum price_source		 source;
 	PGresult			*res;
 	struct slice			 vendor;
 	int				 i;
@@ -67,15 +68,15 @@ check_prices(struct doctor *d)
 		name = db_text(res, i, "provider");
 		model = PQgetvalue(res, i, PQfnumber(res, "model"));
 		p = d->conf != NULL ? conf_find_provider(d->conf, name) : NULL;
-		source = p ? provider_price_source(p->provider, model) : NULL;
-		if (source == NULL &&
+		source = p ? provider_price_source(p->provider, model) :
+		    PRICE_NONE;
+		if (source == PRICE_NONE &&
 		    (p != NULL || db_i64(res, i, "unbilled", 0) > 0))
 			doctor_say(d, HEALTH_WARN, "prices", "payonce prices "
 			    "import, or set cost.price or cost.rates for the "
 			    "provider", "model \"%s\" of %s has no price",
 			    model, name);
-		if (p != NULL && p != stale &&
-		    text_is_same(source, "the price list") &&
+		if (p != NULL && p != stale && source == PRICE_LISTED &&
 		    provider_listing(p->provider, model, &vendor).at != NULL &&
 		    check_age(d, vendor))
 			stale = p;

@@ -173,8 +173,8 @@ add_row(struct bill *b, const struct row *r)
 	if (*date != '\0' && when_parse(date, b->date_flags, 0, &w) != 0)
 		return fail(b, "%s %zu: %s \"%.60s\": %s%s", r->place,
 		    r->number, b->used[BILL_DATE], date, w.error,
-		    strstr(w.error, "either order") == NULL ? "" :
-		    ", or add --day-first or --month-first");
+		    w.is_ambiguous ? ", or add --day-first or --month-first" :
+		    "");
 	if (*id == '\0' && (w.start <= 86400 || w.end - w.start > 90000))
 		return fail(b, "%s %zu has neither a request id nor a day",
 		    r->place, r->number);

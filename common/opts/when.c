@@ -212,15 +212,16 @@ resolve(struct parts *p, int flags, time_t now, struct when *ret)
 }
 
 static int
-parse_calendar(const char *s, int flags, struct parts *p, const char **error)
+parse_calendar(const char *s, int flags, struct parts *p, struct when *ret)
 {
 	struct tm	 normal;
 
 	s = parse_date(s, flags, p);
 	s = parse_clock(s + strspn(s, " ,T"), p);
 	if (p->is_ambiguous) {
-		*error = "day and month could be in either order; use the "
-		    "form 2026-12-01";
+		ret->is_ambiguous = true;
+		ret->error = "day and month could be in either order; use "
+		    "the form 2026-12-01";
 		return PO_ERANGE;
 	}
 	if ((p->is_clock_only && !p->has_clock) ||
@@ -229,7 +230,7 @@ parse_calendar(const char *s, int flags, struct parts *p, const char **error)
 	normal = p->date;
 	(void)timegm(&normal);
 	if (p->has_date && normal.tm_mday != p->date.tm_mday) {
-		*error = "that month has no such day";
+		ret->error = "that month has no such day";
 		return PO_ERANGE;
 	}
 	return 0;
@@ -268,6 +269,7 @@ when_parse(const char *text, int flags, time_t now, struct when *ret)
 	char		 copy[TEXT_MAX], stamp[32];
 	int		 rc;
 
+	ret->is_ambiguous = false;
 	ret->error = "expected a date such as 2026-12-01, a time such as "
 	    "'2026-12-01 09:00 +02:00', or a duration such as 2h";
 	if (strlcpy(copy, text, sizeof(copy)) >= sizeof(copy))
@@ -275,7 +277,7 @@ when_parse(const char *text, int flags, time_t now, struct when *ret)
 	text = decode_trim(copy);
 	if (parse_instant(text, flags, now, &ret->start))
 		ret->end = ret->start;
-	else if ((rc = parse_calendar(text, flags, &p, &ret->error)) != 0)
+	else if ((rc = parse_calendar(text, flags, &p, ret)) != 0)
 		return rc;
 	else
 		resolve(&p, flags, now, ret);

@@ -27,6 +27,7 @@ struct when {
 	time_t		 end;	/* exclusive, of a day or month; else start */
 	char		 text[48];	/* "2026-12-01 07:00:00 UTC", for SQL */
 	const char	*error;		/* after a failure; static */
+	bool		 is_ambiguous;	/* day and month in either order */
 };
 
 /* Returns 0, PO_EINVAL (unknown form) or PO_ERANGE (ambiguous or invalid). */
