@@ -118,6 +118,7 @@ extern const char	sql_batch_poll[];
 extern const char	sql_batch_problems[];
 extern const char	sql_batch_projection[];
 extern const char	sql_batch_saving[];
+extern const char	sql_batch_shares[];
 extern const char	sql_batch_twins[];
 extern const char	sql_begin_migration[];
 extern const char	sql_budget_list[];

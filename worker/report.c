@@ -21,7 +21,8 @@
 
 static struct mp_bytes	report_clip(const char *, size_t max);
 static void		report_note(struct worker *, const struct job *,
-			    int permille, const char *note, bool is_account);
+			    int permille, const char *note, bool is_account,
+			    const char *code);
 static struct msg_ended	report_verdict(enum verdict, const char *reason,
 			    const char *detail);
 static void		report_ended(struct worker *, const struct job *,
@@ -131,26 +132,27 @@ report_streaming(struct worker *w, const struct job *j)
 
 void
 report_progress(struct worker *w, const struct job *j, int permille,
-    const char *note)
+    const char *code, const char *note)
 {
-	report_note(w, j, permille, note, false);
+	report_note(w, j, permille, note, false, code);
 }
 
 void
 report_account(struct worker *w, const struct job *j, const char *note)
 {
-	report_note(w, j, -1, note, true);
+	report_note(w, j, -1, note, true, NOTE_INFO);
 }
 
 static void
 report_note(struct worker *w, const struct job *j, int permille,
-    const char *note, bool is_account)
+    const char *note, bool is_account, const char *code)
 {
 	const struct msg_progress m = {
 		.task = j->task,
 		.attempt = j->attempt,
 		.permille = permille,
 		.note = report_clip(note, LIM_TEXT),
+		.code = mp_str(code),
 		.is_account = is_account,
 	};
 

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "common/mono.h"
+#include "common/task/note.h"
 #include "provider/pricing.h"
 #include "provider/provider.h"
 #include "common/sha256.h"
@@ -182,7 +183,7 @@ void	report_submitted(struct worker *, const struct job *,
 	    const struct submit_verdict *);
 void	report_streaming(struct worker *, const struct job *);
 void	report_progress(struct worker *, const struct job *, int permille,
-	    const char *note);
+	    const char *code, const char *note);
 /*
  * report_failure() puts the cause of a failed request on the row, if it is new,
  * and report_success() removes it.  request is a literal: "upload", "quote",

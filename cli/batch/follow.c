@@ -183,8 +183,10 @@ follow_batch(struct batch *b)
 	    finish(b, c, &p) != 0)
 		goto out;
 	/* The batch's own hold has replaced the one that stopped it. */
-	if (held.obstacle[0] != '\0')
+	if (held.obstacle[0] != '\0') {
 		(void)strlcpy(p.obstacle, held.obstacle, sizeof(p.obstacle));
+		p.awaits_budget = held.awaits_budget;
+	}
 	p.refusal = held.refusal;
 	if (cli->is_json) {
 		print_json(b, &p);

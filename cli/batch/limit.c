@@ -69,7 +69,7 @@ limit_set(struct batch *b)
 bool
 limit_is_reached(struct batch *b, const struct progress *p)
 {
-	PGresult	*res = strstr(p->obstacle, "budget") == NULL ? NULL :
+	PGresult	*res = !p->awaits_budget ? NULL :
 			    db_query(b->cli, sql_batch_at_limit, 1,
 			    (const char *[]){ b->job });
 	const bool	 is_final = PQntuples(res) > 0;
@@ -82,17 +82,14 @@ limit_is_reached(struct batch *b, const struct progress *p)
 
 /* A batch never changes the runs' settings, so only a run can raise these. */
 static void
-advise_shared(const struct batch *b, const struct progress *p)
+advise_shared(const struct batch *b)
 {
 	char	*path = mem_printf("%s/settings.conf", b->real->shared);
 	char	*file = path != NULL ? words_quote(path) : NULL;
 	char	*state = words_quote(b->real->shared);
 
-	if (file != NULL && state != NULL && db_count(b->cli, "SELECT FROM "
-	    "payonce.budget WHERE job_id IS NULL AND by_host <> '' AND "
-	    "payonce.guest_of(by_host) IS NULL AND "
-	    "strpos($1, 'budget ' || name || ':') > 0", 1,
-	    (const char *[]){ p->obstacle }) > 0)
+	if (file != NULL && state != NULL && db_count(b->cli, sql_batch_shares,
+	    1, (const char *[]){ b->job }) > 0)
 		(void)printf("This batch shares that budget with your runs.  "
 		    "To raise it, edit %s, and then:\n    payonce run settings "
 		    "--real-money --state %s --settings %s -- true\n", file,
@@ -105,8 +102,8 @@ advise_shared(const struct batch *b, const struct progress *p)
 void
 limit_advise(const struct batch *b, const struct progress *p)
 {
-	if (b->real != NULL && b->real->guest[0] != '\0' && p->open > 0)
-		advise_shared(b, p);
+	if (b->real != NULL && b->real->guest[0] != '\0' && p->awaits_budget)
+		advise_shared(b);
 	if (!b->is_at_limit)
 		return;
 	(void)printf("--max-spend %s has left %lld of the rows unbought.\n",

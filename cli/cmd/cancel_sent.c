@@ -10,6 +10,7 @@
 #include "cli/instance/instance.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/task/note.h"
 
 #define ASKED	"t.cancel_requested_at IS NOT NULL AND (t.id = $1::bigint OR " \
 		"t.job_id = $2::bigint)"
@@ -24,7 +25,8 @@ static const char	sent_sql[] =
 
 static const char	batch_sql[] =
     "SELECT s.*, NOT s.is_open OR s.status = 'OUTCOME_UNKNOWN' AS is_over, "
-    "s.progress_note ~ '(was asked|too late) to cancel it' AS is_told, "
+    "(SELECT " NOTE_CODE_SQL " FROM payonce.generation_task WHERE "
+    "id = carrier) = '" NOTE_CANCEL_SENT "' AS is_told, "
     "(SELECT count(*) FROM "
     "payonce.rows_of(b) r WHERE NOT r.is_canceled AND s.cancel_requested_at IS "
     "NULL) AS wanted FROM payonce.vendor_batch_status s JOIN "

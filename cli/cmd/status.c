@@ -42,7 +42,7 @@ static const char	files_sql[] =
 /* What was paid for and cannot go where it belongs. */
 static const char	store_sql[] =
     "SELECT kind, count(*) AS tasks, substring(min(progress_note) FROM "
-    "'store: (.*)') AS answer FROM payonce.generation_task WHERE "
+    "': (.*)') AS answer FROM payonce.generation_task WHERE "
     WAITS_FOR_STORE " GROUP BY kind ORDER BY kind";
 
 static const char	spend_sql[] =

@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/task/note.h"
 
 enum { CANCEL_LOOKS = 20 };
 
@@ -14,6 +15,7 @@ static const char	told_sql[] =
     "SELECT t.status::text AS status, t.reason, (SELECT e.detail "
     "FROM payonce.task_event e WHERE e.task_id = t.id AND e.reason = 'note' "
     "AND e.id > $2::bigint ORDER BY e.id DESC LIMIT 1) AS note, "
+    NOTE_CODE_SQL " = '" NOTE_CANCEL_FAILED "' AS is_untold, "
     "t.last_error FROM payonce.generation_task t WHERE t.id = $1::bigint";
 
 #define CANCEL_SQL(tasks) \
@@ -88,7 +90,7 @@ cancel_tell(struct cli *cli, struct cancel *c, const char *id,
 			rc = EXIT_CODE_FAILED;
 	} else if ((why = db_text(res, 0, "note")) != NULL) {
 		(void)fprintf(out, "task %s: %s\n", id, why);
-		if (strstr(why, "could not be asked to cancel") != NULL)
+		if (db_bool(res, 0, "is_untold"))
 			rc = cancel_untold(cli, c);
 	} else {
 		why = db_text(res, 0, "last_error");

@@ -86,6 +86,7 @@ describe(struct progress *p, const PGresult *pace, const PGresult *wait)
 	(void)strlcpy(p->obstacle, obstacle != NULL ? obstacle : "",
 	    SUMMARY_MAX);
 	p->is_held = db_bool(wait, 0, "is_held");
+	p->awaits_budget = db_bool(wait, 0, "awaits_budget");
 	buf_done(&b);
 }
 

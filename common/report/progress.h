@@ -43,6 +43,7 @@ struct progress {
 	int64_t	unusable;		/* answers that a batch has rejected */
 	bool	is_blocked;		/* by parked tasks, entirely */
 	bool	is_held;		/* until a person acts */
+	bool	awaits_budget;		/* the obstacle is a budget */
 	char	counts[SUMMARY_MAX];	/* "5 failed, 494 of 500 done" */
 	char	obstacle[SUMMARY_MAX];	/* why tasks wait, or "" */
 	char	errors[ERRORS_MAX];	/* see progress_errors() */

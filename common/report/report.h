@@ -6,6 +6,7 @@
 #define PAYONCE_REPORT_H
 
 #include "common/opts/opts.h"
+#include "common/task/note.h"
 #include "sql/queries.h"
 
 #define HOST_STATE	"CASE WHEN " HOST_IS_ALIVE " THEN 'alive' "	\
@@ -14,7 +15,7 @@
 
 /* Tasks whose files the store has not taken; the note is a store worker's. */
 #define WAITS_FOR_STORE	"status IN ('RUNNING', 'SUBMITTED') AND "	\
-			"progress_note LIKE 'waits for the store: %'"
+			NOTE_CODE_SQL " = '" NOTE_STORE_FAILED "'"
 
 /* payonce.kind_status stops counting there: a larger number means "more". */
 #define COUNT_MAX	10000

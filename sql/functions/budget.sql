@@ -205,6 +205,8 @@ BEGIN
 		WHEN v_until IS NULL THEN u.run_at
 		ELSE clock_timestamp() + interval '1 day' END,
 	       due = u.due AND v_until IS NULL,
+	       wait_budget = b.name,
+	       wait_cause = CASE WHEN p_used IS NULL THEN 'currency' ELSE 'limit' END,
 	       -- what comes back together takes turns with the others again
 	       turn = CASE WHEN v_until IS NULL THEN u.turn ELSE 0 END
 	 WHERE u.id IN (

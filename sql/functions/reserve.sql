@@ -18,6 +18,8 @@ AS $$
 BEGIN
 	UPDATE payonce.generation_task t
 	   SET reason = 'budget', detail = p_why, due = false, turn = 0,
+	       wait_budget = b.name,
+	       wait_cause = CASE WHEN p_has_price THEN 'limit' ELSE 'no_price' END,
 	       run_at = least(p_until, clock_timestamp() + interval '1 day')
 	 WHERE t.id = (SELECT s.id FROM payonce.generation_task s
 		WHERE s.id = p_id FOR NO KEY UPDATE SKIP LOCKED);
@@ -87,6 +89,7 @@ AS $$
 BEGIN
 	UPDATE payonce.generation_task u
 	   SET reason = 'reserved', due = false,
+	       wait_budget = b.name, wait_cause = 'limit',
 	       detail = payonce.reserved_detail(b, t.customer),
 	       run_at = clock_timestamp() + least(interval '1 minute', CASE u.id
 		WHEN t.id THEN interval '2 seconds' + (now() - t.created_at) / 4

@@ -28,8 +28,8 @@ END $$;
 --             row parks, and is not returned, where it may be another task's.
 --   result    result cost currency fetch_ms
 --             It is safe before anything else happens with it (law 7).
---   progress  permille detail: for people, and without an event unless the
---             words are new
+--   progress  permille detail code: for people, and without an event unless
+--             the words are new
 --   done      result cost currency: SUCCEEDED, with what was saved or with this
 --   release   reason detail delay_ms is_unsent is_counted max_requeues
 --             Back to PENDING, only when nothing was sent: the row is not
@@ -109,7 +109,7 @@ BEGIN
 		    cost numeric, currency text, is_quoted boolean,
 		    idem_ttl_s int, lookup_s int,
 		    send_s int, delay_ms bigint, is_unsent boolean,
-		    is_counted boolean, max_requeues int, permille int,
+		    is_counted boolean, max_requeues int, permille int, code text,
 		    estimate numeric, trace_id text, echo json, bound numeric,
 		    bound_in text, caveat text, key_digest text, is_listed boolean)),
 	-- The rules.  is_new: true = may be written, false = is so already,
@@ -322,6 +322,10 @@ BEGIN
 			THEN coalesce(d.detail, t.progress_note)
 			WHEN d.becomes IN ('RUNNING', 'SUBMITTED')
 			THEN t.progress_note END,
+		       progress_code = CASE WHEN d.op = 'progress'
+			AND d.detail IS NOT NULL THEN d.code
+			WHEN d.becomes IN ('RUNNING', 'SUBMITTED')
+			THEN t.progress_code END,
 		       -- the money
 		       cost_estimated = coalesce(d.estimate,
 			(v_reserved->d.id::text->>0)::numeric,

@@ -1,10 +1,12 @@
 -- A row if job $1 has open rows, and each waits for a budget whose period never ends.
 -- is_own: one waits for its --max-spend.  lacks_price: the cost of one is unknown.
+-- A row that has waited since 0.6.0 or earlier has only its detail.
 SELECT bool_or(b.name = payonce.batch_limit_name($1)) AS is_own,
-    bool_or(t.detail LIKE '%cannot count%') AS lacks_price
+    bool_or(coalesce(t.wait_cause = 'no_price', t.detail LIKE '%cannot count%')) AS lacks_price
   FROM payonce.generation_task t
   LEFT JOIN payonce.budget b ON b.per = 'ever' AND t.submit_started_at IS NULL
-   AND t.reason = 'budget' AND starts_with(t.detail, 'budget ' || b.name)
-   AND substr(t.detail, length(b.name) + 8) ~ '^(:| of | cannot | limits )'
+   AND t.reason = 'budget' AND coalesce(t.wait_budget = b.name,
+	starts_with(t.detail, 'budget ' || b.name)
+	AND substr(t.detail, length(b.name) + 8) ~ '^(:| of | cannot | limits )')
  WHERE t.job_id = $1 AND t.status IN ('PENDING', 'RUNNING', 'SUBMITTED')
 HAVING bool_and(b.name IS NOT NULL)

@@ -7,7 +7,9 @@ WITH t AS (
 	   AND (status = 'PENDING' OR CASE WHEN status = 'OUTCOME_UNKNOWN'
 		THEN payonce.awaits_resend(id) END)),
 k AS (SELECT kind, count(*) AS n FROM t GROUP BY kind)
-SELECT *, bool_or(rank = 0) OVER () AS is_held
+SELECT *, bool_or(rank = 0) OVER () AS is_held,
+       rank = 4 OR (rank <= 1 AND EXISTS (SELECT FROM k JOIN payonce.kind_hold h
+	USING (kind) WHERE h.reason = 'budget')) AS awaits_budget
   FROM (SELECT CASE WHEN h.until_at IS NULL
 		    AND (h.reason <> 'breaker' OR @HOLD_NEEDS_RELEASE(h)@)
 		    THEN 0 ELSE 1 END AS rank, n,

@@ -119,6 +119,7 @@ db_put_progress(struct buf *list, const struct task *t)
 	begin_change(&c, t->has_new_note ? "progress" : "error", t);
 	put_i64(&c, "permille", t->permille);
 	put_text(&c, "detail", t->note);
+	put_text(&c, "code", t->note_code);
 	if (t->has_new_error)
 		put_error(&c, t);
 	end_change(&c);

@@ -12,6 +12,7 @@
 #include "common/err.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/task/note.h"
 #include "provider/forward.h"
 #include "common/process/secret.h"
 #include "supervisor/supervisor.h"
@@ -323,6 +324,19 @@ on_streaming(struct child *c, const struct frame *f)
 	return err;
 }
 
+static const char *
+find_note_code(struct mp_bytes code)
+{
+	static const char *const codes[] = { NOTE_CANCEL_SENT,
+	    NOTE_CANCEL_FAILED, NOTE_STORE_FAILED };
+
+	for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+		if (code.len == strlen(codes[i]) &&
+		    memcmp(code.p, codes[i], code.len) == 0)
+			return codes[i];
+	return NOTE_INFO;
+}
+
 static int
 on_progress(struct child *c, const struct frame *f)
 {
@@ -356,6 +370,7 @@ on_progress(struct child *c, const struct frame *f)
 	if (text != NULL) {
 		mem_free(t->note);
 		t->note = text;
+		t->note_code = find_note_code(m.code);
 	}
 	task_event(c->super, t, TE_W_PROGRESS);
 	return 0;

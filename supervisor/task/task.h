@@ -182,6 +182,7 @@ struct task {
 	struct report		 report;
 	int			 permille;
 	char			*note;
+	const char		*note_code;	/* static, see note.h */
 	struct mono		 next_note;	/* before it, one waits */
 	char			*error_request;	/* of the last FAILURE */
 	char			*error;		/* its cause, or NULL */

@@ -390,7 +390,7 @@ exec_line_progress(struct exec *x, char *line)
 	    loop_is_heard(x->w)) {
 		if (permille >= 0)
 			x->permille = permille;
-		report_progress(x->w, &x->job, permille, note);
+		report_progress(x->w, &x->job, permille, NOTE_INFO, note);
 	}
 out:
 	mem_free(note);

@@ -43,8 +43,9 @@ static void	poll_act_cancel(struct poll_task *,
 		    const struct poll_verdict *);
 static void	poll_cancel_missed(struct poll_task *, const char *why,
 		    int64_t retry_ms);
-static void	poll_note(struct poll_task *, const char *fmt, ...)
-		    __attribute__((format(printf, 2, 3)));
+static void	poll_note(struct poll_task *, const char *code,
+		    const char *fmt, ...)
+		    __attribute__((format(printf, 3, 4)));
 static void	poll_act_done(struct poll_task *, struct body *,
 		    struct poll_verdict *);
 static void	poll_end(struct poll_task *, const struct poll_verdict *);
@@ -135,7 +136,8 @@ poll_cancel(struct poll_task *t)
 		return;		/* it has ended, and the row will say how */
 	job_context(&t->job, t->p->w, &ctx);
 	if (!provider_can_cancel(t->p->w->provider, &ctx)) {
-		poll_note(t, "cannot be canceled at %s: its file has no "
+		poll_note(t, NOTE_INFO,
+		    "cannot be canceled at %s: its file has no "
 		    "cancel.url; the task continues", t->p->w->provider_name);
 		return;
 	}
@@ -338,7 +340,8 @@ poll_act(struct poll_task *t, struct body *body, struct poll_verdict *v)
 		t->missed = 0;
 	if (v->unlisted != NULL && !t->told_word) {
 		t->told_word = true;
-		poll_note(t, "unlisted status \"%.200s\", treated as pending",
+		poll_note(t, NOTE_INFO,
+		    "unlisted status \"%.200s\", treated as pending",
 		    v->unlisted);
 	}
 	if (v->class != POLL_PENDING && v->class != POLL_ACCOUNT &&
@@ -392,7 +395,7 @@ poll_progress(struct poll_task *t, int permille)
 	if (permille < 0 || permille > 1000 || permille == t->permille)
 		return;
 	t->permille = (int16_t)permille;
-	report_progress(t->p->w, &t->job, permille, NULL);
+	report_progress(t->p->w, &t->job, permille, NOTE_INFO, NULL);
 }
 
 static void
@@ -432,11 +435,13 @@ poll_act_cancel(struct poll_task *t, const struct poll_verdict *v)
 		return;
 	case POLL_PENDING:
 		t->is_cancel_sent = true;
-		poll_note(t, "%s was asked to cancel it, and may still finish "
+		poll_note(t, NOTE_CANCEL_SENT,
+		    "%s was asked to cancel it, and may still finish "
 		    "it", name);
 		break;
 	default:
-		poll_note(t, "too late to cancel it: %s says that it has "
+		poll_note(t, NOTE_CANCEL_SENT,
+		    "too late to cancel it: %s says that it has "
 		    "ended", name);
 		break;
 	}
@@ -455,7 +460,8 @@ poll_cancel_missed(struct poll_task *t, const char *why, int64_t retry_ms)
 	log_debug("task=%llu cancel failed: %s",
 	    (unsigned long long)t->job.task, why);
 	if (t->cancels == 0)
-		poll_note(t, "%s could not be asked to cancel it, %u times; it "
+		poll_note(t, NOTE_CANCEL_FAILED,
+		    "%s could not be asked to cancel it, %u times; it "
 		    "continues; the last error: %.500s", t->p->w->provider_name,
 		    tried, why);
 	t->want = POLL_WANT_STATUS;
@@ -464,7 +470,7 @@ poll_cancel_missed(struct poll_task *t, const char *why, int64_t retry_ms)
 
 /* For people, and for the events of the task. */
 static void
-poll_note(struct poll_task *t, const char *fmt, ...)
+poll_note(struct poll_task *t, const char *code, const char *fmt, ...)
 {
 	char note[LIM_TEXT];
 	va_list ap;
@@ -473,7 +479,7 @@ poll_note(struct poll_task *t, const char *fmt, ...)
 	(void)vsnprintf(note, sizeof(note), fmt, ap);	/* cut is fine */
 	va_end(ap);
 	log_info("task=%llu %s", (unsigned long long)t->job.task, note);
-	report_progress(t->p->w, &t->job, -1, note);
+	report_progress(t->p->w, &t->job, -1, code, note);
 }
 
 /* In place of a new URL, a poll may bring the bytes.  False: they are lost. */

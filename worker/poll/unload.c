@@ -408,7 +408,9 @@ unload_note_progress(struct poll_task *t, const struct http_call *c)
 		else if (t->is_cancel_sent)
 			(void)strlcat(note, "; the vendor was asked to cancel "
 			    "it", sizeof(note));
-		report_progress(t->p->w, &t->job, permille, note);
+		report_progress(t->p->w, &t->job, permille,
+		    t->roster->is_ours && t->is_cancel_sent ? NOTE_CANCEL_SENT :
+		    NOTE_INFO, note);
 	}
 	mem_free(a.headers);
 }

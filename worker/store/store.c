@@ -426,7 +426,7 @@ store_later(struct store_task *t, const char *why)
 	if ((t->tries & (t->tries - 1)) == 0)
 		log_warnx("task=%llu %s", (unsigned long long)t->job.task,
 		    note);
-	report_progress(t->w, &t->job, -1, note);
+	report_progress(t->w, &t->job, -1, NOTE_STORE_FAILED, note);
 	t->state = STORE_STATE_WAITING;
 	tv = ms_to_timeval(ms < STORE_DELAY_MAX ? ms : STORE_DELAY_MAX);
 	if (event_add(&t->timer, &tv) == -1)

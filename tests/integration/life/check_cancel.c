@@ -114,6 +114,28 @@ START_TEST(test_after_mark)
 }
 END_TEST
 
+START_TEST(test_note_codes)
+{
+	static const char *const cases[][2] = {
+		{ "\"word:x\"", "cancel_sent" },
+		{ "\"status:503\", \"status:503\", \"status:503\", "
+		    "\"status:503\", \"status:503\"", "cancel_failed" },
+	};
+
+	rig_start(rig);
+	for (size_t i = 0; i < SUITE_COUNT(cases); i++) {
+		const int64_t task = rig_enqueue(rig, "image", rig_printf(
+		    "{\"mock\": {" LONG ", \"cancel\": [%s]}}", cases[i][0]));
+
+		rig_wait_status(rig, task, "SUBMITTED", 10000);
+		ck_assert_str_eq(cancel(task), "requested");
+		rig_wait_sql(rig, 10000, "SELECT progress_code = '%s' FROM "
+		    "payonce.generation_task WHERE id = %lld", cases[i][1],
+		    (long long)task);
+	}
+}
+END_TEST
+
 /* Neither the next poll nor the next renewal is waited for. */
 START_TEST(test_submitted)
 {
@@ -333,6 +355,7 @@ main(int argc, char **argv)
 		test_submitted, test_deaths, test_no_cancel_at_provider,
 		test_waiting, test_dependencies,
 		test_parent_failed, test_parent_parked, test_order,
+		test_note_codes,
 	};
 
 	return suite_run(argc, argv, "cancel", tests, SUITE_COUNT(tests), 40);

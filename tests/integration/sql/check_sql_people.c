@@ -4,10 +4,12 @@
  */
 #include <check.h>
 #include <stdbool.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/mem.h"
+#include "sql/queries.h"
 #include "tests/integration/sql/sqltask.h"
 #include "tests/lib/pgtest.h"
 #include "tests/unit/suite.h"
@@ -297,6 +299,31 @@ START_TEST(an_adopted_id_is_corrected)
 	task = sqltask_make(db, "submitted");
 	ck_assert_str_eq(pgtest_error(db, adopt, task, "adopt", "wrong"),
 	    "55000");
+	PQfinish(db);
+}
+END_TEST
+
+/* Bit 0 of _i: the task has a price.  Bit 1: an earlier release deferred it. */
+START_TEST(a_budget_is_known_by_code_or_by_old_text)
+{
+	PGconn		*db = sqltask_new_db();
+	const bool	 has_price = (_i & 1) != 0;
+	char		*list;
+
+	pgtest_exec(db, "INSERT INTO payonce.budget (name, per, hard, currency,"
+	    " by_host) VALUES ('all', 'ever', 1, 'USD', 'h1');"
+	    " SELECT payonce.enqueue('image', '{}', job_id => 7)");
+	pgtest_exec(db, "SELECT t.write('h1', id, lease_token, '{\"op\":"
+	    " \"mark\", \"cost\": %s}') FROM test.claim('h1', '{image}',"
+	    " '{mock}', '{m}', '{1}', 600, false)", has_price ? "2" : "null");
+	pgtest_exec(db, "UPDATE payonce.generation_task SET %s", (_i & 2) != 0 ?
+	    "wait_budget = NULL, wait_cause = NULL" : "detail = 'reworded'");
+	pgtest_exec(db, "PREPARE at_limit AS %s; PREPARE shares AS SELECT"
+	    " count(*) FROM (%s) s", sql_batch_at_limit, sql_batch_shares);
+	list = pgtest_list(db, "EXECUTE at_limit(7)");
+	ck_assert_str_eq(list, has_price ? "f,f" : "f,t");
+	free(list);
+	ck_assert_int_eq(pgtest_int(db, "EXECUTE shares(7)"), has_price);
 	PQfinish(db);
 }
 END_TEST
@@ -822,6 +849,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, resolve_refuses);
 	tcase_add_test(tc, resolve_adopts);
 	tcase_add_test(tc, an_adopted_id_is_corrected);
+	tcase_add_loop_test(tc, a_budget_is_known_by_code_or_by_old_text, 0, 4);
 	tcase_add_test(tc, no_requeue_in_haste);
 	tcase_add_test(tc, requeue_after_a_whole_answer);
 	tcase_add_test(tc, a_silent_host_may_know);

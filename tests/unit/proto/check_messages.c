@@ -329,10 +329,10 @@ START_TEST(test_signed_numbers)
 {
 	struct msg_progress p = { 0 };
 
-	ck_assert_int_eq(buf_put(&body, "\x95\x01\x02", 3), 0);
+	ck_assert_int_eq(buf_put(&body, "\x96\x01\x02", 3), 0);
 	ck_assert_int_eq(buf_put(&body, signed_numbers[_i].bytes,
 	    signed_numbers[_i].len), 0);
-	ck_assert_int_eq(buf_put(&body, "\xa0\xc2", 2), 0);
+	ck_assert_int_eq(buf_put(&body, "\xa0\xc2\xa0", 3), 0);
 	ck_assert_int_eq(msg_unpack_progress(buf_head(&body),
 	    buf_left(&body), &p), 0);
 	ck_assert_int_eq(p.permille, signed_numbers[_i].value);
