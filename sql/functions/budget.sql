@@ -169,7 +169,6 @@ DECLARE
 	    IS NOT NULL THEN ' of ' || t.customer ELSE '' END);
 	-- Those who waited for reservations now wait for the same as this task.
 	v_waiters int := hashtext(payonce.reserved_detail(b, t.customer));
-	v_tasks	bigint[];
 BEGIN
 	v_why := CASE WHEN p_used IS NULL THEN format('%s limits %s, and this '
 	    'costs about %s %s; it continues when a budget with the same `of` '
@@ -198,7 +197,7 @@ BEGIN
 		END IF;
 		v_until := NULL;
 	END IF;
-	WITH deferred AS (UPDATE payonce.generation_task u
+	UPDATE payonce.generation_task u
 	   SET reason = 'budget', detail = v_why,
 	       -- an infinite time cannot be counted with
 	       run_at = CASE WHEN isfinite(v_until) THEN v_until
@@ -218,9 +217,7 @@ BEGIN
 		   AND (b.customer IS NULL
 		    OR (coalesce(s.customer, '') = t.customer AND s.turn > 0))
 		   AND (b.job_id IS NULL OR s.job_id = t.job_id))
-		 LIMIT 10000 FOR NO KEY UPDATE SKIP LOCKED) RETURNING u.id)
-	SELECT array_agg(d.id) INTO v_tasks FROM deferred d;
-	PERFORM payonce.run_note_blocked(v_tasks, b, true);
+		 LIMIT 10000 FOR NO KEY UPDATE SKIP LOCKED);
 END $$;
 
 -- What was reserved may come free: a task fails without a bill, costs less than

@@ -23,9 +23,6 @@ BEGIN
 	       run_at = least(p_until, clock_timestamp() + interval '1 day')
 	 WHERE t.id = (SELECT s.id FROM payonce.generation_task s
 		WHERE s.id = p_id FOR NO KEY UPDATE SKIP LOCKED);
-	IF FOUND THEN
-		PERFORM payonce.run_note_blocked(ARRAY[p_id], b, p_has_price);
-	END IF;
 END $$;
 
 -- What a budget has left.  spent includes parked attempts; flying is what the

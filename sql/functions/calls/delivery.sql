@@ -143,8 +143,14 @@ AS $$
 DECLARE
 	r	record;
 BEGIN
-	FOR r IN SELECT t.id, h.reason AS hold, coalesce(h.detail, t.detail) AS detail,
-		    payonce.hold_is_brief(t.kind) AS is_brief
+	FOR r IN SELECT t.id, coalesce(h.detail, t.detail) AS detail, CASE
+		    WHEN h.reason = 'budget' THEN 'blocked_by_budget'
+		    WHEN h.reason IS NOT NULL THEN CASE WHEN payonce.hold_is_brief(t.kind)
+			THEN 'blocked_by_outage' ELSE 'blocked_by_hold' END
+		    WHEN t.wait_cause = 'no_price' THEN 'blocked_without_price'
+		    WHEN (SELECT b.by_host FROM payonce.budget b WHERE b.name = t.wait_budget)
+			= 'payonce run' THEN 'blocked_by_run_limit'
+		    ELSE 'blocked_by_budget' END AS reason
 		  FROM payonce.call c
 		  JOIN payonce.generation_task t ON t.id = c.task_id
 		  LEFT JOIN LATERAL payonce.call_hold(t.kind) h
@@ -154,13 +160,7 @@ BEGIN
 			THEN NOT payonce.outlasts_hold(c, t.kind) END
 		   FOR NO KEY UPDATE OF t SKIP LOCKED
 	LOOP
-		PERFORM payonce.cancel_unsent_calls(NULL, ARRAY[r.id], CASE
-		    WHEN r.hold = 'kind_held' AND r.is_brief THEN 'blocked_by_outage'
-		    WHEN r.hold = 'kind_held' THEN 'blocked_by_hold'
-		    ELSE coalesce((SELECT e.reason FROM payonce.task_event e
-			WHERE e.task_id = r.id AND r.hold IS NULL
-			  AND payonce.call_refusal(e.reason) IS NOT NULL
-			ORDER BY e.id DESC LIMIT 1), 'blocked_by_budget') END, r.detail);
+		PERFORM payonce.cancel_unsent_calls(NULL, ARRAY[r.id], r.reason, r.detail);
 		-- The caller is told that nothing is bought, so this must survive a crash.
 		PERFORM set_config('synchronous_commit', NULL, true);
 	END LOOP;

@@ -108,23 +108,6 @@ BEGIN
 	PERFORM set_config('synchronous_commit', NULL, true);
 END $$;
 
--- Records why budget b has deferred these locked tasks, if they belong to runs.
--- cancel_blocked_calls() reads the event, because a run's advice depends on it.
-CREATE OR REPLACE FUNCTION payonce.run_note_blocked(p_tasks bigint[], b payonce.budget,
-    p_has_price boolean) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason)
-	SELECT t.id, t.attempt, t.status, t.status, CASE
-	    WHEN NOT p_has_price THEN 'blocked_without_price'
-	    WHEN b.by_host = 'payonce run' THEN 'blocked_by_run_limit'
-	    ELSE 'blocked_by_budget' END
-	  FROM payonce.generation_task t
-	 WHERE t.id = ANY (p_tasks) AND payonce.run_of(t.dedupe_key) IS NOT NULL;
-END $$;
-
 -- The limit and sums of a run or batch are purged with it.
 CREATE OR REPLACE FUNCTION payonce.run_purged() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER
