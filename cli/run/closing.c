@@ -121,6 +121,7 @@ static void
 explain_decision(const struct attempt *a)
 {
 	const bool	 has_failed = is_true(report_member(a, "is_error"));
+	const struct jtext is_bound = report_member(a, "is_output_bound");
 	char		 why[TEXT_MAX], task[24];
 
 	if (*text_of(report_member(a, "not_rebought"), "", why) == '\0')
@@ -130,7 +131,9 @@ explain_decision(const struct attempt *a)
 	(void)fprintf(stderr, "%s%s did not buy task %s again%s: %s.\n",
 	    has_failed ? "payonce: " : "  ", a->choices.rebuy_option, task,
 	    has_failed ? ", which was billed for an error" : "", why);
-	if (strstr(why, "limit of output") != NULL)
+	/* The report of a 0.6.0 service has only the sentence. */
+	if (is_bound.at != NULL ? is_true(is_bound) :
+	    strstr(why, "limit of output") != NULL)
 		(void)fputs("  " REBUY_EXPECTED " USD goes by what this run's "
 		    "calls have cost.\n", stderr);
 	if (has_failed) {

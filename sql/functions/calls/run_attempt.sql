@@ -440,6 +440,11 @@ BEGIN
 		    'not_rebought', coalesce(CASE t.status WHEN 'FAILED'
 			THEN payonce.run_rebuy_excess(a, t)
 			ELSE payonce.run_rebuy_refusal(a, t) END, 'the program did not retry it'),
+		    'is_output_bound', EXISTS (SELECT FROM payonce.resend_price(t) p
+			WHERE a.rebuy_is_expected IS NOT TRUE AND p.currency = 'USD'
+			  AND p.cost >= a.rebuy_below AND p.cost = t.cost_bound
+			  AND (t.status = 'FAILED' OR payonce.run_rebuy_refusal(a, t)
+			    = payonce.run_rebuy_excess(a, t))),
 		    'is_error', t.status = 'FAILED')
 		FROM payonce.run_attempt a, payonce.generation_task t
 		WHERE a.attempt = p_attempt AND a.job_id = p_job AND a.rebuy_by IS NOT NULL
