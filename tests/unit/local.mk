@@ -31,6 +31,7 @@ unit_programs = \
 	tests/unit/common/check_text \
 	tests/unit/common/check_url \
 	tests/unit/common/check_vendors \
+	tests/unit/gateway/check_caller \
 	tests/unit/proto/check_chan \
 	tests/unit/proto/check_messages \
 	tests/unit/proto/check_permission \
@@ -56,6 +57,7 @@ unit_programs = \
 	tests/unit/worker/check_shortage
 EXTRA_PROGRAMS += $(unit_programs) tests/unit/common/check_inject
 TESTS += $(unit_programs)
+tests_unit_gateway_check_caller_LDADD = $(LDADD) $(EVHTTP_LIBS)
 if INJECT
 TESTS += tests/unit/common/check_inject
 endif

@@ -14,6 +14,7 @@
 
 #include "common/err.h"
 #include "worker/submit/deadman.h"
+#include "worker/submit/submit.h"
 #include "tests/unit/suite.h"
 
 static clockid_t	 last_clock;
@@ -51,6 +52,25 @@ START_TEST(dead_man_timer_includes_a_suspension)
 }
 END_TEST
 
+/* A resend's idempotency key was checked only against its first lease. */
+START_TEST(renewal_does_not_extend_a_resend)
+{
+	const struct msg_renewed m = { .task = 1, .attempt = 1,
+				    .deadline_ns = 2000 };
+	struct submit		 s = { .state = SUBMIT_STATE_PREPARING,
+				    .job = { .task = 1, .attempt = 1,
+				    .lease_end.ns = 1000 } };
+	struct worker		 w = { .state = &s };
+
+	s.job.mode = ASSIGN_RESEND;
+	submit_ops.renewed(&w, &m);
+	ck_assert_int_eq(s.job.lease_end.ns, 1000);
+	s.job.mode = ASSIGN_SUBMIT;
+	submit_ops.renewed(&w, &m);
+	ck_assert_int_eq(s.job.lease_end.ns, 2000);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -62,6 +82,7 @@ main(void)
 		return EXIT_FAILURE;
 	tcase_add_test(tc, time_includes_a_suspension);
 	tcase_add_test(tc, dead_man_timer_includes_a_suspension);
+	tcase_add_test(tc, renewal_does_not_extend_a_resend);
 	suite_add_tcase(s, tc);
 	return suite_run(s);
 }
