@@ -19,7 +19,10 @@
 #define LIFE_TURNS	3
 
 static void	life_beside(int64_t tasks, int in_flight);
-static double	life_run(int64_t tasks, int in_flight, bool has_tls);
+static void	life_print_ratio(const char *, int in_flight, int64_t *ratio);
+static void	life_start_release(struct rig *, const char *build);
+static double	life_run(int64_t tasks, int in_flight, bool has_tls,
+		    const char *release);
 static double	life_cpu_s(pid_t);
 static double	life_workers_s(struct rig *, const char *word);
 static double	life_server_s(struct rig *);
@@ -39,28 +42,63 @@ bench_life(int64_t tasks)
 static void
 life_beside(int64_t tasks, int in_flight)
 {
-	int64_t ratio[LIFE_TURNS];	/* thousandths */
+	const char *previous = getenv("PREVIOUS");
+	int64_t to_peer[LIFE_TURNS], to_previous[LIFE_TURNS];
 	double ours, theirs;
 	size_t i;
 
-	(void)life_run(tasks, in_flight, false);
+	(void)life_run(tasks, in_flight, false, NULL);
 	for (i = 0; i < LIFE_TURNS; i++) {
-		ours = life_run(tasks, in_flight, true);
+		ours = life_run(tasks, in_flight, true, NULL);
 		theirs = bench_peer(tasks, in_flight);
 		if (theirs <= 0)
 			return;
-		ratio[i] = (int64_t)(ours * 1000 / theirs);
+		to_peer[i] = (int64_t)(ours * 1000 / theirs);
+		if (previous != NULL)
+			to_previous[i] = (int64_t)(ours * 1000 /
+			    life_run(tasks, in_flight, true, previous));
 	}
-	bench_print(rig_printf("payonce beside it, %d in flight", in_flight),
-	    "%.2f times as many tasks (%.2f to %.2f, %d turns)",
+	life_print_ratio("graphile-worker", in_flight, to_peer);
+	if (previous != NULL)
+		life_print_ratio("the previous one", in_flight, to_previous);
+}
+
+/* The ratios are in thousandths. */
+static void
+life_print_ratio(const char *other, int in_flight, int64_t *ratio)
+{
+	bench_print(rig_printf("payonce beside %s, %d in flight", other,
+	    in_flight), "%.2f times as many tasks (%.2f to %.2f, %d turns)",
 	    bench_percentile(ratio, LIFE_TURNS, 0.5),
 	    bench_percentile(ratio, LIFE_TURNS, 0),
 	    bench_percentile(ratio, LIFE_TURNS, 1), LIFE_TURNS);
 }
 
-/* Returns the tasks a second. */
+/* Starts the rig with that build's schema, programs and provider files. */
+static void
+life_start_release(struct rig *r, const char *build)
+{
+	const char *argv[] = { rig_printf("%s/payonce", build), "-d",
+	    r->conninfo, "migrate", NULL };
+	const char *own_build = rig_printf("%s", rig_builddir());
+	const char *own_source = rig_printf("%s", rig_srcdir());
+	char *said = NULL;
+
+	(void)rig_sql(r, "SET client_min_messages = warning");
+	(void)rig_sql(r, "DROP SCHEMA payonce CASCADE");
+	if (rig_run(r, argv, &said) != 0)
+		RIG_FAIL(r, "%s cannot migrate", argv[0]);
+	free(said);
+	(void)setenv("PAYONCE_BUILDDIR", build, 1);
+	(void)setenv("PAYONCE_SRCDIR", rig_printf("%s/..", build), 1);
+	rig_start(r);
+	(void)setenv("PAYONCE_BUILDDIR", own_build, 1);
+	(void)setenv("PAYONCE_SRCDIR", own_source, 1);
+}
+
+/* Returns the tasks a second.  release is another build directory, or NULL. */
 static double
-life_run(int64_t tasks, int in_flight, bool has_tls)
+life_run(int64_t tasks, int in_flight, bool has_tls, const char *release)
 {
 	struct rig *r = bench_open(rig_printf("kind image { provider = fal "
 	    "model = \"fal-ai/flux/dev\" concurrency = %d }\n", in_flight),
@@ -70,7 +108,10 @@ life_run(int64_t tasks, int in_flight, bool has_tls)
 
 	if (has_tls)
 		rig_mock_use_tls(r);
-	rig_start(r);
+	if (release != NULL)
+		life_start_release(r, release);
+	else
+		rig_start(r);
 	/* workers are there and warm */
 	(void)rig_sql(r, "SELECT count(payonce.enqueue('image', '{}')) FROM "
 	    "generate_series(1, 64)");
@@ -78,8 +119,9 @@ life_run(int64_t tasks, int in_flight, bool has_tls)
 	    "payonce.generation_task WHERE status = 'SUCCEEDED'");
 	cpu = bench_cpu_read(r);
 	s = (double)bench_drain(r, "image", tasks) / 1e6;
-	bench_print(rig_printf("whole lives, %s, %d in flight",
-	    has_tls ? "TLS" : "HTTP", in_flight),
+	bench_print(rig_printf("whole lives, %s, %d in flight%s",
+	    has_tls ? "TLS" : "HTTP", in_flight,
+	    release != NULL ? ", previous" : ""),
 	    "%.0f tasks/s (%lld in %.2f s)",
 	    (double)tasks / s, (long long)tasks, s);
 	bench_cpu_print(r, &cpu, tasks);

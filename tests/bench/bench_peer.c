@@ -1,7 +1,7 @@
 /*
  * bench_peer.c - the same generations, ordered by graphile-worker from the
  * same PostgreSQL and the same mock: what a task queue costs that promises
- * nothing about money.  It comes from npm and needs Node.js 20.
+ * nothing about money.  It comes from npm and needs Node.js 22.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 /* What npm brings stays in one folder for the whole run. */
 #define PEER_INSTALL							\
 	"test \"$(node --version 2>/dev/null | tr -dc '0-9.' | "	\
-	"cut -d . -f 1)\" -ge 20 2>/dev/null && cd '%s' && "		\
+	"cut -d . -f 1)\" -ge 22 2>/dev/null && cd '%s' && "		\
 	"cp '%s'/tests/bench/peer/* . && npm ci --no-audit --no-fund "	\
 	"--ignore-scripts >npm.log 2>&1"
 
@@ -29,7 +29,7 @@ bench_peer(int64_t tasks, int in_flight)
 	argv[2] = rig_printf(PEER_INSTALL, r->work_dir, rig_srcdir());
 	if (rig_run(r, argv, NULL) != 0) {
 		bench_print(rig_printf("graphile-worker, %d in flight",
-		    in_flight), "not measured: needs Node.js 20 and npm");
+		    in_flight), "not measured: needs Node.js 22 and npm");
 		rig_close(&r);
 		return 0;
 	}

@@ -46,6 +46,8 @@ const runner = await run({
 			console.error(text);
 	}),
 	taskList: { image },
+	// These options make it fetch and complete jobs in batches.
+	preset: { worker: { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 } },
 });
 
 // All jobs appear at once, so that filling the queue is no part of the time.

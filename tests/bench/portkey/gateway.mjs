@@ -1,5 +1,5 @@
 // gateway.mjs SANDBOX PAYONCE [tls [GROUPS]] - chat completions sent directly,
-// through payonce's gateway, that of bb18dbcb and Portkey's, by turns.  PARTS in
+// through payonce's gateway, the previous one and Portkey's, by turns.  PARTS in
 // the environment selects among: aims after cpu short sizes beside distant budget burst.
 // CALLS is the number that each of 16 callers makes in a turn, and AT_ONCE
 // that of the simultaneous calls in the table of aims.
@@ -63,7 +63,7 @@ const distant = urlOf(await listen(net.createServer(delay)));
 let vendor, customers = 0;
 const sandbox = (top, bin) => ({ top, bin,
     conf: fs.readFileSync(`${top}/payonce.conf`, "utf8") });
-const sandboxes = { payonce: sandbox(dir, payonce), bb18dbcb:
+const sandboxes = { payonce: sandbox(dir, payonce), previous:
     sandbox(`${dir}/../previous`, `${process.env.PREVIOUS}/payonce`) };
 const eachSandbox = (make) => Object.fromEntries(Object.entries(sandboxes).map(
     ([name, one]) => [name, make(one)]));
@@ -259,7 +259,7 @@ const parts = {
 			for (const way of gateways)
 				turns.push({ way, ...await busy(way) });
 		row("PostgreSQL's CPU for a call, ms", middle("database"),
-		    "bb18dbcb's");
+		    "the previous");
 		row("other CPU for a call, ms", middle("own"), "");
 		row("calls/s, 16 callers", middle("calls"), "half of Portkey's");
 		await configure(distant);
@@ -269,7 +269,7 @@ const parts = {
 		for (const way of gateways)
 			megabytes[way] = await memoryInFlight(way, atOnce);
 		row(`${atOnce} calls at once, MB`, (way) => megabytes[way],
-		    "bb18dbcb's");
+		    "the previous");
 		console.table(table);
 		console.log("load:", ...os.loadavg());
 		console.log("tasks/s beside graphile-worker: tests/bench/run life");
