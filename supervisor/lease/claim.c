@@ -446,6 +446,8 @@ read_all(struct reader *r, struct super *super, struct task *t)
 	t->input = words(r, "input");
 	t->result = words(r, "result");
 	t->parents = words(r, "parents");
+	t->size = (t->input != NULL ? strlen(t->input) : 0) +
+	    (t->parents != NULL ? strlen(t->parents) : 0);
 	t->request = words(r, "request");
 	t->body_name = words(r, "body");
 	t->body_len = number(r, "body_bytes", 0);

@@ -28,14 +28,6 @@ count_open(const struct pool *p)
 	return p->kind->inflight - p->kind->parked - p->nwaiting;
 }
 
-/* The attachments are among the parents. */
-static size_t
-size_of(const struct task *t)
-{
-	return (t->input != NULL ? strlen(t->input) : 0) +
-	    (t->parents != NULL ? strlen(t->parents) : 0);
-}
-
 bool
 flow_admits(const struct pool *p, const struct task *t)
 {
@@ -46,7 +38,7 @@ flow_admits(const struct pool *p, const struct task *t)
 	if (count_open(p) == 0 && (!mono_is_set(f->sent_at) ||
 	    mono_diff_ms(mono_now(), f->sent_at) > IDLE_MS))
 		f->window = (struct window){ .doublings = 0 };
-	f->full_by = window_check(&f->window, count_open(p), size_of(t));
+	f->full_by = window_check(&f->window, count_open(p), t->size);
 	return f->full_by == BOTTLENECK_NONE;
 }
 
@@ -59,7 +51,7 @@ flow_note_sent(const struct pool *p, struct task *t)
 		return;
 	flow_note_end(t, WINDOW_DROPPED);
 	f->sent_at = mono_now();
-	window_enter(&f->window, &t->place, count_open(p), size_of(t),
+	window_enter(&f->window, &t->place, count_open(p), t->size,
 	    f->sent_at);
 }
 
@@ -80,10 +72,10 @@ dollars(const char *amount, const char *currency)
 void
 flow_note_mark(struct task *t)
 {
-	const double	 usd = dollars(t->report.bound,
-			    t->report.bound_currency);
+	double	 usd;
 
-	if (mono_is_set(t->place.since) && usd > 0)
+	if (mono_is_set(t->place.since) &&
+	    (usd = dollars(t->report.bound, t->report.bound_currency)) > 0)
 		window_note_bound(&t->kind->flow.window, &t->place, usd);
 }
 

@@ -165,6 +165,7 @@ struct task {
 	char			*input;
 	char			*result;
 	char			*parents;
+	size_t			 size;		/* of input and attachments */
 	char			*request;	/* a gateway caller's */
 	char			*body_name;	/* of its large body */
 	char			*body;		/* our file of that */
