@@ -16,73 +16,95 @@ enum {
 	CUT_MAX = 8,		/* an outage must not pass for a low limit */
 	PROBE_US = 150000,
 	MISSES_MAX = 5,
+	STREAK = 8,		/* refusals within so many turns: */
+	STREAK_TURNS = 16,
 	FORGET_MS = 150000
 };
 
 static void
-measure(struct ceiling *c, uint64_t accepted, struct mono now)
+measure(struct ceiling_burst *b, const struct ceiling_burst *previous)
 {
-	const double	 rate = 1000.0 * (double)accepted /
-			    (double)MAX(1, mono_diff_ms(now, c->at));
+	const double	 before = previous->rate;
+	const double	 rate = 1000 * ((double)(b->turn - previous->turn) -
+			    (double)previous->refused) /
+			    (double)MAX(1, mono_diff_ms(b->at, previous->at));
 
-	c->is_confirmed = rate > 0.8 * c->rate && rate < 1.3 * c->rate;
-	c->misses = c->is_confirmed && rate > 0.92 * c->rate ? 0 :
-	    c->misses + 1;
-	c->rate = MAX(rate, c->rate / CUT_MAX);
-	/* If the measurements never agree, the refusals have another cause. */
-	if (c->misses > MISSES_MAX)
-		*c = (struct ceiling){
-		    .ignored_until = mono_add_ms(now, FORGET_MS) };
+	b->is_confirmed = rate > 0.8 * before && rate < 1.3 * before;
+	b->misses = previous->refused >= STREAK ||
+	    (b->is_confirmed && rate > 0.92 * before) ? 0 :
+	    previous->misses + 1;
+	b->rate = MAX(rate, before / CUT_MAX);
 }
 
+/* Refusals that come by chance are scattered, so a streak shows a limit. */
+static bool
+is_ignored(struct ceiling *c, uint64_t turns, struct mono sent_at)
+{
+	if (!mono_is_before(sent_at, c->ignored_until))
+		return false;
+	if (turns > c->last.turn + STREAK_TURNS)
+		c->last = (struct ceiling_burst){ .turn = turns };
+	if (++c->last.refused < STREAK)
+		return true;
+	c->ignored_until = (struct mono){ .ns = 0 };
+	return false;
+}
+
+/* Refusals arrive in any order, so each one may correct the measurement. */
 void
 ceiling_note_refusal(struct ceiling *c, uint64_t turn, uint64_t turns,
     struct mono sent_at)
 {
-	const bool	 is_known = mono_is_set(c->at);
+	struct ceiling_burst	*b = &c->last;
 
-	if (mono_is_before(sent_at, c->ignored_until))
+	if (turn <= c->previous.end || is_ignored(c, turns, sent_at))
 		return;
 	c->resumed_at = (struct mono){ .ns = 0 };
-	if (is_known &&
-	    (turn <= c->burst_end || turn <= c->turn + c->refused)) {
-		c->refused += turn > c->turn;
-		c->burst_end = turns;
-		return;
+	if (b->rate <= 0 || turn > MAX(b->end, b->turn + b->refused)) {
+		c->previous = *b;
+		*b = (struct ceiling_burst){ .rate = FIRST_RATE };
 	}
-	if (is_known && c->rate > 0)
-		measure(c, turn - c->turn - c->refused, sent_at);
-	else
-		*c = (struct ceiling){ .rate = FIRST_RATE };
-	c->turn = turn;
-	c->at = sent_at;
-	c->refused = 1;
-	c->burst_end = turns;
+	if (b->refused++ == 0 || turn < b->turn) {
+		b->turn = turn;
+		b->at = sent_at;
+	}
+	b->end = turns;
+	if (c->previous.rate > 0)
+		measure(b, &c->previous);
+	/* If the measurements never agree, the refusals have another cause. */
+	if (b->misses > MISSES_MAX)
+		*c = (struct ceiling){
+		    .ignored_until = mono_add_ms(sent_at, FORGET_MS) };
 }
 
 int64_t
 ceiling_interval_us(struct ceiling *c, uint64_t turn, struct mono now)
 {
-	const double	 sent = (double)(turn - c->burst_end);
+	const double	 sent = (double)(turn - c->last.end);
 	double		 age, rate;
 
-	if (c->rate <= 0)
+	if (c->last.rate <= 0)
 		return 0;
 	/* If the limit still holds, one submission is enough to show it. */
 	if (!mono_is_set(c->resumed_at)) {
 		c->resumed_at = now;
-		return MAX(PROBE_US, (int64_t)(1e6 / c->rate));
+		return MAX(PROBE_US, (int64_t)(1e6 / c->last.rate));
 	}
 	age = (double)mono_diff_ms(now, c->resumed_at) / 1000;
-	if (age * 1000 > FORGET_MS && age * c->rate > MIN(2 * sent, 200)) {
-		*c = (struct ceiling){ .rate = 0 };
+	if (age * 1000 > FORGET_MS && age * c->last.rate > MIN(2 * sent, 200)) {
+		*c = (struct ceiling){ .last.rate = 0 };
 		return 0;
 	}
-	/* At a low rate, time alone would let a refusal follow too soon. */
-	age = MIN(age, sent / 2) / 40;
-	if (c->is_confirmed)
-		rate = c->rate * (0.95 + age / 5 + age * age * age);
-	else
-		rate = c->rate * (1 + sent * sent / 400);
+	/*
+	 * At a low rate, time alone would let a refusal follow too soon.  At a
+	 * high one, the count alone would outrun the responses.
+	 */
+	if (c->last.is_confirmed) {
+		age = MIN(age, sent / 2) / 40;
+		rate = c->last.rate * (0.95 + age / 5 + age * age * age);
+	} else {
+		age = MIN(2 * age, sent / 20);
+		rate = c->last.rate * (1 + age * age);
+	}
 	return rate < RATE_MAX ? (int64_t)(1e6 / rate) : 0;
 }

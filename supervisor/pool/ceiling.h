@@ -9,18 +9,22 @@
 
 #include "common/mono.h"
 
-/* All zero at first.  A turn is the number of a submission. */
-struct ceiling {
-	double		 rate;		/* per second; 0: not known */
+/* Refusals that came together.  A turn is the number of a submission. */
+struct ceiling_burst {
+	uint64_t	 turn;		/* the first one that was refused */
+	struct mono	 at;
+	uint64_t	 refused;
+	uint64_t	 end;		/* the latest turn at that time */
+	double		 rate;		/* per second before it; 0: not known */
 	bool		 is_confirmed;	/* by the measurement before */
 	unsigned int	 misses;	/* measurements that disagreed */
-	struct mono	 ignored_until;
-	/* The first refusal of the latest burst. */
-	uint64_t	 turn;
-	struct mono	 at;
-	uint64_t	 refused;	/* submissions from that one on */
-	uint64_t	 burst_end;	/* the turn at which it was known */
-	struct mono	 resumed_at;	/* the first submission after it */
+};
+
+/* All zero at first. */
+struct ceiling {
+	struct ceiling_burst	 last, previous;
+	struct mono		 ignored_until;
+	struct mono		 resumed_at;	/* after the last burst */
 };
 
 /* turn was sent at sent_at and refused; turns is the latest one. */

@@ -18,9 +18,11 @@ static const struct scenario {
 	double		 per_s, bucket_s;	/* its limit, or 0 */
 	bool		 has_headers, is_fixed, varies, halves;
 	int		 slots, answer_ms, seconds;
+	int		 lag_ms;		/* the longest wait for a mark */
 	unsigned int	 concurrency;		/* 0: auto */
 	unsigned int	 most_open;		/* this must hold */
 	double		 least_per_s;		/* and this */
+	double		 most_refused;		/* of those accepted; 0: 5 % */
 	double		 usd, errors, throttles;
 } scenarios[] = {
 	{ "headers", 50, 5, true, .least_per_s = 47 },
@@ -34,6 +36,14 @@ static const struct scenario {
 	{ "no headers, varying", 25, 5, .varies = true, .least_per_s = 20 },
 	{ "no headers, halved", 25, 5, .halves = true, .least_per_s = 16 },
 	{ "no headers, a small bucket", 25, 1, .least_per_s = 19 },
+	{ "no headers, a busy host", 25, 5, .lag_ms = 100, .least_per_s = 21 },
+	{ "no headers, a slow host", 25, 5, .lag_ms = 500, .seconds = 200,
+	    .least_per_s = 21 },
+	{ "no headers, a high limit", 80, 2, .lag_ms = 100, .seconds = 200,
+	    .least_per_s = 60 },
+	{ "no headers, also random refusals", 25, 5, .throttles = 0.01,
+	    .lag_ms = 100, .seconds = 300, .least_per_s = 5,
+	    .most_refused = 0.2 },
 	{ "no headers, by the minute", 25, 60, .is_fixed = true, .seconds = 620,
 	    .least_per_s = 21 },
 	{ "a low limit", 3, 5, true, .least_per_s = 2.7 },
@@ -58,6 +68,7 @@ static const struct scenario {
 struct open_request {
 	int64_t			 sent, due;
 	uint64_t		 turn;
+	bool			 has_arrived, is_retry;
 	enum window_end		 end;
 	struct quota		 quota;
 	struct window_place	 place;
@@ -69,8 +80,8 @@ struct simulation {
 	struct pace		 pace;
 	struct window		 window;
 	struct open_request	 open[OPEN_MAX];
-	unsigned int		 nopen, most_open, accepted, refused;
-	int64_t			 now, paused_until, slots[4];
+	unsigned int		 nopen, most_open, accepted, refused, retries;
+	int64_t			 now, paused_until, pause_ms, slots[4];
 	double			 per_s, credit;
 };
 
@@ -101,6 +112,7 @@ receive(struct simulation *m, struct open_request *r)
 {
 	const double	 full = m->per_s * m->s->bucket_s;
 
+	r->has_arrived = true;
 	if ((m->per_s > 0 && m->credit < 1) ||
 	    erand48(m->random) < m->s->throttles) {
 		r->end = WINDOW_THROTTLED;
@@ -130,8 +142,25 @@ send_all(struct simulation *m)
 		window_enter(&m->window, &r->place, m->nopen++, 100,
 		    at(m->now));
 		m->most_open = MAX(m->most_open, m->nopen);
-		receive(m, r);
+		r->is_retry = m->retries > 0;
+		m->retries -= r->is_retry;
+		if (m->s->lag_ms == 0)
+			receive(m, r);
+		else
+			r->due = m->now + nrand48(m->random) % m->s->lag_ms;
 	}
+}
+
+/* As in hold.c and refusal.c: only a task's first refusal pauses the others. */
+static void
+back_off(struct simulation *m, const struct open_request *r)
+{
+	if (r->is_retry)
+		return;
+	m->retries++;
+	if (m->now >= m->paused_until)
+		m->pause_ms = MIN(m->pause_ms + 1000, 3000);
+	m->paused_until = m->now + m->pause_ms;
 }
 
 static void
@@ -140,6 +169,8 @@ take_responses(struct simulation *m)
 	unsigned int	 kept = 0;
 
 	for (struct open_request *r = m->open; r < m->open + m->nopen; r++) {
+		if (!r->has_arrived && r->due <= m->now)
+			receive(m, r);
 		if (r->due > m->now) {
 			m->open[kept++] = *r;
 			continue;
@@ -149,8 +180,9 @@ take_responses(struct simulation *m)
 			    at(r->sent), at(m->now));
 		if (r->end == WINDOW_THROTTLED) {
 			pace_note_refusal(&m->pace, r->turn, at(r->sent));
-			m->paused_until = m->now + 1000;
-		}
+			back_off(m, r);
+		} else if (m->now >= m->paused_until)
+			m->pause_ms = 0;
 		window_leave(&m->window, &r->place, r->end, m->s->usd,
 		    at(m->now));
 	}
@@ -179,7 +211,8 @@ simulate(const struct scenario *s, unsigned short seed)
 		send_all(&m);
 	}
 	per_s = 1000.0 * m.accepted / (double)(end - FROM_MS);
-	ck_assert_msg(per_s >= s->least_per_s && m.refused * 20 <= m.accepted &&
+	ck_assert_msg(per_s >= s->least_per_s &&
+	    m.refused <= MAX(0.05, s->most_refused) * m.accepted &&
 	    (s->most_open == 0 || m.most_open <= s->most_open),
 	    "%s, seed %d: %.1f a second, %u refused of %u, %u open", s->name,
 	    seed, per_s, m.refused, m.refused + m.accepted, m.most_open);
@@ -189,7 +222,7 @@ START_TEST(the_vendors_limit_is_found)
 {
 	const struct scenario	*s = &scenarios[_i];
 	const bool		 is_random = s->varies || s->errors > 0 ||
-				    s->throttles > 0;
+				    s->throttles > 0 || s->lag_ms > 0;
 
 	for (int seed = 1; seed <= (is_random ? SEEDS : 1); seed++)
 		simulate(s, (unsigned short)seed);
