@@ -18,7 +18,7 @@ static const struct scenario {
 	double		 per_s, bucket_s;	/* its limit, or 0 */
 	bool		 has_headers, is_fixed, varies, halves;
 	int		 slots, answer_ms, seconds;
-	int		 lag_ms;		/* the longest wait for a mark */
+	int		 lag_ms;		/* for a mark, at most */
 	unsigned int	 concurrency;		/* 0: auto */
 	unsigned int	 most_open;		/* this must hold */
 	double		 least_per_s;		/* and this */
