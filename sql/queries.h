@@ -20,6 +20,15 @@
 	"AND (hk.breaker_cooldown_s = 0 OR hk.breaker_probes_queue IS "	\
 	"NOT TRUE))))"
 
+/* The recorded command of a batch that still has task t, or its run's name. */
+#define COMMAND_COLUMNS							\
+	"(SELECT hj.command FROM payonce.job hj WHERE hj.id = "		\
+	"coalesce((SELECT ht.job_id FROM payonce.job_task ht WHERE "	\
+	"ht.task_id = t.id), (SELECT hb.job_id FROM "			\
+	"payonce.vendor_batch hb WHERE hb.carrier = t.id))) AS "	\
+	"batch_command, (SELECT hr.name FROM payonce.run hr WHERE "	\
+	"hr.job_id = t.job_id) AS run_name"
+
 /*
  * Columns that advice.c needs of a task t.  has_command: it is of a batch or
  * run.  may_arrive: a receipt or a callback may still bring its response.

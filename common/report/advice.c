@@ -9,8 +9,12 @@
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/report/causes.h"
+#include "common/text.h"
 
 enum { COMMAND_MAX = 8192, TEXT_MAX = 1 << 20 };
+
+#define PURCHASES	(STEP(BUY) | STEP(BUY_IF_ABSENT) | \
+			STEP(BUY_IF_UNLISTED))
 
 struct advice {
 	const struct cli	*cli;
@@ -182,12 +186,16 @@ say_whereabouts(const struct advice *a)
 		    own != NULL ? own : "", own != NULL ? ")" : "");
 }
 
-/* Whether a batch or run of a private instance has ordered the task. */
-static bool
-has_command(const struct advice *a)
+/* A column's text if all the tasks have the same, or else NULL. */
+static const char *
+common_text(const struct advice *a, const char *column)
 {
-	return a->cli->command != NULL &&
-	    db_bool(a->res, a->row, "has_command");
+	const char	*text = db_text(a->res, a->row, column);
+
+	for (int i = a->row; text != NULL && i < a->row + a->count; i++)
+		if (!text_is_same(db_text(a->res, i, column), text))
+			return NULL;
+	return text;
 }
 
 static void
@@ -212,10 +220,7 @@ print_step(const struct advice *a, enum step n)
 	for (int i = a->row; i < a->row + a->count; i++)
 		may_arrive |= db_bool(a->res, i, "may_arrive");
 	words_span(a->send_s, span, sizeof(span));
-	if (n == STEP_BUY && has_command(a) && !(is_early && may_arrive))
-		sayf(a, "%s, repeat its batch or run with --retry-parked. Or "
-		    "decide only this:", s->text);
-	else if (is_early && may_arrive)
+	if (is_early && may_arrive)
 		sayf(a, "%s (refused for %s more without --force, because a "
 		    "response may still arrive):", s->text, span);
 	else
@@ -226,26 +231,42 @@ print_step(const struct advice *a, enum step n)
 	    s->note);
 }
 
+/* A batch's command line is recorded, but not a run's. */
+static void
+print_repeat(const struct advice *a, const char *text, const char *option)
+{
+	const char	*command = common_text(a, "batch_command");
+	const char	*run = common_text(a, "run_name");
+
+	if (command == NULL) {
+		sayf(a, "%s, repeat the %s %s%s%s.", text, run != NULL ? "run" :
+		    "batch or run", run != NULL ? run : "that ordered it",
+		    option[0] != '\0' ? " with" : "", option);
+		return;
+	}
+	sayf(a, "%s:", text);
+	/* It has no --yes, since the batch's file may have changed. */
+	(void)fprintf(a->out, "%s  %s%s%s%s\n", a->indent, colour_on(a->cli,
+	    COLOUR_BOLD), command, option, colour_off(a->cli, COLOUR_BOLD));
+}
+
 /*
  * A private instance has keys and workers only while its batch or run is
  * active, so the steps that ask the provider are left to that command.
  */
-static unsigned int
-leave_to_command(const struct advice *a, unsigned int steps)
+static void
+print_private_step(const struct advice *a, enum step n)
 {
-	const unsigned int	 with_option = STEP(BUY_IF_ABSENT) |
-				    STEP(BUY_IF_UNLISTED) | STEP(TAKE_MATCH);
+	const unsigned int	 asking = STEP(POLL) | STEP(DOWNLOAD) |
+				    STEP(SEARCH) | STEP(CANDIDATES);
 
-	if ((steps & STEP(REPEAT)) != 0)
-		sayf(a, "Repeat the batch or run that ordered it: that asks "
-		    "the provider again, and costs nothing.");
-	if ((steps & with_option) != 0)
-		sayf(a, "With --retry-parked, that command takes what the "
-		    "provider has, and offers to buy the rest again%s.",
-		    (steps & STEP(BUY_IF_UNLISTED)) != 0 ?
-		    ", which may pay twice" : "");
-	return steps & ~(with_option | STEP(POLL) | STEP(DOWNLOAD) |
-	    STEP(SEARCH) | STEP(CANDIDATES));
+	if (n == STEP_REPEAT)
+		print_repeat(a, "To ask the provider again, which buys "
+		    "nothing twice", "");
+	else if (((PURCHASES | STEP(TAKE_MATCH)) & 1u << n) != 0)
+		print_repeat(a, next_steps[n].text, " --retry-parked");
+	else if ((asking & 1u << n) == 0)
+		print_step(a, n);
 }
 
 static void
@@ -254,8 +275,11 @@ advise_all(const struct advice *a)
 	const char		*carrier = db_text(a->res, a->row, "carrier");
 	const struct cause	*c = cause_find(db_text(a->res, a->row,
 				    "cause"));
-	unsigned int		 steps = cause_steps(a->cli->conf, a->res,
+	const unsigned int	 steps = cause_steps(a->cli->conf, a->res,
 				    a->row);
+	const bool		 is_private = a->cli->command != NULL &&
+				    text_is_same(common_text(a, "has_command"),
+				    "t");
 
 	if (carrier != NULL) {
 		sayf(a, "Its vendor batch decides for it:");
@@ -266,12 +290,11 @@ advise_all(const struct advice *a)
 		sayf(a, "%s", c->explanation);
 	if ((steps & STEP(GIVE_UP)) != 0)
 		say_whereabouts(a);
-	if (has_command(a))
-		steps = leave_to_command(a, steps);
 	for (enum step n = 0; n < STEP_MAX; n++)
 		if ((steps & 1u << n) != 0)
-			print_step(a, n);
-	if (cause_is_withheld(steps))
+			(is_private ? print_private_step : print_step)(a, n);
+	if (cause_is_withheld(steps) &&
+	    !(is_private && (steps & PURCHASES) != 0))
 		sayf(a, "A person who insists on paying again can use the "
 		    "action requeue; see resolve in payonce(1).");
 }

@@ -11,7 +11,7 @@ FROM (
         payonce.carrier_of(t) AS carrier, b.open_rows AS batch_rows,
         b.amount AS batch_amount,
         NULL AS text_only, t.lookup_until, t.last_error,
-        @ADVICE_COLUMNS@,
+        @ADVICE_COLUMNS@, @COMMAND_COLUMNS@,
         extract(epoch FROM t.send_until - now())::bigint AS send_s,
         count(*) OVER w AS n, min(p.id) OVER w AS first_id,
         min(f.form) OVER w AS low, max(f.form) OVER w AS high

@@ -69,8 +69,12 @@ class Instance(TestCase):
         self.assertIn("#2", h.verb("parked", PAYONCE_CONF=h.state / "payonce.conf"))
         advice = h.verb("show", 99, "--state", h.state, status=1)
         self.assertIn("parked", h.paste(re.search("`(.*)`", advice)[1]))
-        advice = re.search(r"payonce .* requeue .*", h.verb("parked", "--state", h.state))[0]
-        self.assertIn("open tasks wait", h.paste(advice + " --force"))
+        for words in ["parked"], ["show", 2]:
+            advice = h.verb(*words, "--state", h.state)
+            self.assertIn("repeat the run night with --retry-parked", " ".join(advice.split()))
+            self.assertNotIn("requeue", advice)
+        advice = re.search(r"payonce .* failed .*", advice)[0]
+        self.assertIn("open tasks wait", h.paste(advice.replace(" failed ", " requeue --force ")))
         del h.environment["XDG_STATE_HOME"]
         self.assertIn("pending", h.verb("list"))
         self.assertEqual(h.till.charges["tag2"], ["500"])

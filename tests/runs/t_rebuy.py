@@ -3,8 +3,10 @@
 
 import itertools
 import json
+import re
 import shlex
 import shutil
+import textwrap
 import unittest
 
 import rig
@@ -56,9 +58,12 @@ class Decision(TestCase):
         site.till.errors[self.tag].append((500, "server_error"))
         self.assertRegex(rig.finish(site.start(*self.command(), keys=KEYS))[1], r"of today's \$0.0016 are used")
 
-    def test_enter_means_no(self):
+    def test_enter_means_no_as_in_the_tutorial(self):
         self.errors.append((500, "server_error"))
-        self.assertRegex(self.at_terminal(self.command(), "\n"), rf"(?s){QUESTION}.*424")
+        screen = self.at_terminal(self.command(), "\n")
+        self.assertRegex(screen, rf"(?s){QUESTION}.*424")
+        shown = re.search(r"(?m)(^    .*\n)+    .*\[y/N\]", (rig.HERE / "../../doc/TUTORIAL.md").read_text())[0]
+        self.assertEqual(screen.lstrip().partition("[y/N]")[0] + "[y/N]", textwrap.dedent(shown))
         self.assertNotIn(QUESTION, self.at_terminal(self.command(), ""))
         self.assertEqual((json.loads(rebuy("--json")), len(self.charges)), ({"decision": "no"}, 1))
 
