@@ -191,6 +191,9 @@ follow_batch(struct batch *b)
 	if (held.obstacle[0] != '\0') {
 		(void)strlcpy(p.obstacle, held.obstacle, sizeof(p.obstacle));
 		p.awaits_budget = held.awaits_budget;
+		if (p.open == held.open && p.done == held.done &&
+		    p.parked == held.parked && p.unusable == held.unusable)
+			(void)strlcpy(p.counts, held.counts, sizeof(p.counts));
 	}
 	if (p.open > 0 && held.errors[0] != '\0' && strcmp(p.errors, "[]") == 0)
 		memcpy(p.errors, held.errors, sizeof(p.errors));

@@ -29,7 +29,7 @@ static const char	events_sql[] =
     "ON t.id = e.task_id WHERE t.job_id = $1::bigint ORDER BY e.at, e.id";
 
 static void
-put_step(struct table *t, const PGresult *res, int row)
+put_step(const struct cli *cli, struct table *t, const PGresult *res, int row)
 {
 	const char	*status = db_text(res, row, "status");
 	const char	*reason = db_text(res, row, "reason");
@@ -39,7 +39,8 @@ put_step(struct table *t, const PGresult *res, int row)
 	table_cell(t, COLOUR_BOLD, db_text(res, row,
 	    db_text(res, row, "name") != NULL ? "name" : "step"));
 	table_cellf(t, COLOUR_NONE, "#%s", db_text(res, row, "id"));
-	table_cell(t, COLOUR_NONE, db_text(res, row, "kind"));
+	table_cell(t, COLOUR_NONE, folder_label(cli, db_text(res, row,
+	    "kind")));
 	table_cell(t, words_status_colour(status), words_status(status));
 	table_cell(t, COLOUR_NONE, cost);
 	table_cell(t, COLOUR_NONE, db_text(res, row, "after_text"));
@@ -103,7 +104,7 @@ show_text(struct cli *cli, const char *job, const PGresult *res,
 	table_column(t, "AFTER", COLUMN_SHRINK);
 	table_column(t, "WHY", COLUMN_SHRINK);
 	for (i = 0; i < PQntuples(res); i++)
-		put_step(t, res, i);
+		put_step(cli, t, res, i);
 	rc = table_print(t, cli, stdout);
 	table_free(&t);
 	if (events == NULL)

@@ -146,7 +146,8 @@ draw_row(const struct cli *cli, const struct watch *w, struct table *t,
 	table_cell(t, COLOUR_BOLD, db_text(res, row, "id"));
 	if (w->job != NULL)
 		table_cell(t, COLOUR_BOLD, db_text(res, row, "name"));
-	table_cell(t, COLOUR_NONE, db_text(res, row, "kind"));
+	table_cell(t, COLOUR_NONE, folder_label(cli, db_text(res, row,
+	    "kind")));
 	table_cell(t, words_status_colour(status), words_status(status));
 	table_cell(t, COLOUR_DIM, span);
 	bar_cell(cli, w, t, res, row);
