@@ -14,8 +14,8 @@ enum { COMMAND_LINE_MAX = 4 << 20 };
 #define UNQUOTED	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" \
 			"0123456789_-+=.,:/@%"
 
-static void
-print_word(FILE *out, const char *word)
+void
+again_print_word(FILE *out, const char *word)
 {
 	if (word[0] != '\0' && word[strspn(word, UNQUOTED)] == '\0') {
 		(void)fprintf(out, " %s", word);
@@ -68,7 +68,7 @@ print_change(FILE *out, const struct again *change)
 	if (change->option != NULL && change->option[0] != '\0')
 		(void)fprintf(out, " %s", change->option);
 	if (change->value != NULL)
-		print_word(out, change->value);
+		again_print_word(out, change->value);
 	if (change->may_ask && isatty(STDIN_FILENO) != 1)
 		(void)fputs(" --yes", out);
 }
@@ -95,6 +95,8 @@ again_print(FILE *out, const struct again *change)
 
 	(void)fd_read_file("/proc/self/cmdline", COMMAND_LINE_MAX, &line, &len);
 	(void)fputs("   ", out);
+	if (change->variable != NULL)
+		(void)fprintf(out, " %s", change->variable);
 	for (size_t at = 0; at < len; at += strlen(line + at) + 1) {
 		const char	*word = line + at;
 
@@ -114,7 +116,7 @@ again_print(FILE *out, const struct again *change)
 			is_replaced = true;
 		}
 		if (word != NULL)
-			print_word(out, word);
+			again_print_word(out, word);
 	}
 	if (!is_added)
 		print_change(out, change);

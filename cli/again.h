@@ -13,6 +13,7 @@ struct again {
 	const char	*value;		/* added behind it; may be NULL */
 	const char	*dropped;	/* left out with its value, or NULL */
 	const char	*replaced, *by;	/* a word; without by, it is dropped */
+	const char	*variable;	/* NAME=VALUE before it, or NULL */
 	bool		 is_whole;	/* options for one start stay too */
 	bool		 may_ask;	/* it needs a terminal, or --yes */
 };
@@ -21,6 +22,8 @@ struct again {
 
 /* Prints one indented line. */
 void	again_print(FILE *, const struct again *);
+/* Prints a blank and the word, quoted for a shell. */
+void	again_print_word(FILE *, const char *);
 /* This program with an option, unless value is NULL; the caller frees. */
 char	*again_command(const char *option, const char *value);
 

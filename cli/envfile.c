@@ -281,32 +281,41 @@ envfile_load(const struct cli *cli, const struct conf *conf, const char *path)
 	return is_ok ? 0 : EXIT_CODE_FAILED;
 }
 
-bool
-envfile_has_key(const struct conf *conf, const char *provider,
-    char ret[KEY_VARIABLE_MAX])
+/* ret may name a further variable of that vendor. */
+static bool
+has_key(const char *vendor, char ret[KEY_VARIABLE_MAX])
 {
 	struct envfile		 f = { .path = ".env" };
-	const struct entry	*e = NULL;
-	const char		*vendor = NULL;
+	const struct entry	*e;
 	char			 error[DECODE_ERROR_MAX];
 	struct stat		 st;
 
 	/* A password manager's pipe would ask its user. */
 	if (stat(f.path, &st) == 0 && S_ISREG(st.st_mode))
 		(void)open_file(&f, error);
-	if (provider != NULL) {
-		vendor = provider_secret_name(conf_find_provider(conf,
-		    provider)->provider);
-		(void)models_key_variable(conf, provider, ret);
-		e = find(&f, (const char *[]){ ret, NULL });
-	}
+	e = find(&f, (const char *[]){ ret, NULL });
 	for (const struct sdk *s = sdks_list(); !e && s->vendor != NULL; s++)
-		if ((vendor == NULL ? s->urls[0] != NULL :
-		    strcmp(vendor, s->vendor) == 0) &&
+		if ((vendor == NULL || strcmp(vendor, s->vendor) == 0) &&
 		    sdk_variable(s->keys) == NULL && !sdk_is_kept(s))
 			e = find(&f, s->keys);
 	if (e != NULL)
 		(void)strlcpy(ret, e->name, KEY_VARIABLE_MAX);
 	close_file(&f);
 	return e != NULL;
+}
+
+bool
+envfile_has_vendor(const char *vendor, char ret[KEY_VARIABLE_MAX])
+{
+	ret[0] = '\0';
+	return has_key(vendor, ret);
+}
+
+bool
+envfile_has_key(const struct conf *conf, const char *provider,
+    char ret[KEY_VARIABLE_MAX])
+{
+	(void)models_key_variable(conf, provider, ret);
+	return !models_has_key(conf, provider) && has_key(provider_secret_name(
+	    conf_find_provider(conf, provider)->provider), ret);
 }

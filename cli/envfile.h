@@ -12,9 +12,11 @@
  */
 int	envfile_load(const struct cli *, const struct conf *, const char *path);
 /*
- * Whether ./.env has a key that the environment lacks, for this provider or
- * (NULL) any vendor.  ret is its variable.
+ * Whether ./.env has a key that the environment lacks, for this vendor or
+ * (NULL) any.  ret is its variable.
  */
+bool	envfile_has_vendor(const char *vendor, char ret[KEY_VARIABLE_MAX]);
+/* The same for a provider. */
 bool	envfile_has_key(const struct conf *, const char *provider,
 	    char ret[KEY_VARIABLE_MAX]);
 

@@ -16,13 +16,20 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/again.h"
+#include "cli/batch/batch.h"
+#include "cli/envfile.h"
 #include "cli/instance/place.h"
 #include "cli/run/sdks.h"
 #include "cli/start.h"
+#include "common/conf/conf.h"
 #include "common/mem.h"
+#include "common/process/exitcodes.h"
 #include "common/text.h"
+#include "provider/chat.h"
+#include "provider/json.h"
 
-enum { MISSING_MAX = 4, STEM_MAX = 64, OUT_MAX = 96, FOLDERS_SHOWN = 8 };
+enum { MISSING_MAX = 6, STEM_MAX = 64, OUT_MAX = 96, FOLDERS_SHOWN = 8 };
 
 /* Options of run that are taken out before its table is applied. */
 #define REPEATED	"--@(redo|pass|price|keep)?(=*)"
@@ -41,6 +48,7 @@ struct line {
 	enum role		*roles;		/* of each word of argv */
 	const char		*missing[MISSING_MAX];
 	size_t			 nmissing;
+	bool			 adds_money, adds_keys;
 };
 
 static bool
@@ -113,11 +121,23 @@ drop_flag(struct line *l, const char *name)
 		l->roles[at] = ROLE_NONE;
 }
 
+/* Whether any of these options is given; names is such as "a|b". */
 static bool
-lacks_real_money(const struct line *l)
+has(const struct line *l, const char *names)
 {
-	return find_option(l, "real-money") < 0 && l->cli->conf_path == NULL &&
-	    l->cli->conninfo == NULL && !instance_is_shadowed();
+	char	 pattern[128];
+
+	(void)snprintf(pattern, sizeof(pattern), "--@(%s)?(=*)", names);
+	for (int i = 0; i < l->argc; i++)
+		if (l->roles[i] == ROLE_OPTION && matches(pattern, l->argv[i]))
+			return true;
+	return false;
+}
+
+static bool
+is_real(const struct line *l)
+{
+	return l->adds_money || has(l, "real-money");
 }
 
 static void
@@ -130,10 +150,14 @@ note_missing(struct line *l, bool is_missing, const char *what)
 static void
 print_word(const char *word)
 {
-	char	*quoted = words_quote(word);
+	again_print_word(stderr, word);
+}
 
-	(void)fprintf(stderr, " %s", quoted != NULL ? quoted : "...");
-	mem_free(quoted);
+static void
+print_additions(const struct line *l)
+{
+	(void)fputs(l->adds_money ? " --real-money" : "", stderr);
+	(void)fputs(l->adds_keys ? " --env-file .env" : "", stderr);
 }
 
 static void
@@ -146,7 +170,7 @@ print_options(const struct line *l)
 
 /* Prints the error, and the command up to its verb. */
 static void
-print_opening(const struct line *l, bool adds_money, bool has_placeholder)
+print_opening(const struct line *l, bool has_placeholder)
 {
 	const struct cli	*cli = l->cli;
 
@@ -156,7 +180,8 @@ print_opening(const struct line *l, bool adds_money, bool has_placeholder)
 		    " and ", l->missing[i]);
 	(void)fprintf(stderr, " %s missing\n  %s%s:\n   ", l->nmissing > 1 ?
 	    "are" : "is", has_placeholder ? "Fill in the capitals of this "
-	    "command" : "The complete command", adds_money ?
+	    "command" : "The complete command", l->adds_keys ?
+	    ", which buys with the API keys in ./.env" : l->adds_money ?
 	    ", which buys with your own API keys" : "");
 	print_word(program_invocation_name);
 	if (cli->conf_path != NULL) {
@@ -278,40 +303,47 @@ print_command(const struct line *l, const char *program)
 	(void)fputc('\n', stderr);
 }
 
-static bool
+static int
 complete_run(struct line *l)
 {
 	struct run_words w = { .name = NULL };
-	char		 name[STEM_MAX] = "NAME";
-	bool		 adds_money;
+	char		 name[STEM_MAX] = "NAME", variable[KEY_VARIABLE_MAX];
+	bool		 has_words;
 
-	if (!read_run(l, &w) || (w.name != NULL && w.dashes + 1 < l->argc))
-		return false;
-	adds_money = lacks_real_money(l) &&
+	if (!read_run(l, &w))
+		return 0;
+	has_words = w.name != NULL && w.dashes + 1 < l->argc;
+	l->adds_money = !is_real(l) && start_lacks_service(l->cli) &&
 	    sdk_variable((const char *[]){ "PAYONCE_GATEWAY", NULL }) == NULL &&
-	    (find_option(l, "replay-only") < 0 || find_option(l, "state") < 0);
+	    !(has(l, "replay-only") && has(l, "state"));
+	l->adds_keys = is_real(l) && !has(l, "env-file|replay-only|keep") &&
+	    !start_has_keys() && envfile_has_vendor(NULL, variable);
+	if (has_words && !(l->adds_money && l->adds_keys))
+		return 0;
 	note_missing(l, w.name == NULL, "NAME");
-	note_missing(l, adds_money, "--real-money");
+	note_missing(l, l->adds_money, "--real-money");
+	note_missing(l, l->adds_keys, "--env-file");
 	note_missing(l, w.program != NULL && w.dashes == l->argc, "--");
 	note_missing(l, w.program == NULL, "the command");
 	if (w.program != NULL)
 		propose_name(l, w.program, name);
-	print_opening(l, adds_money, w.program == NULL);
+	print_opening(l, w.program == NULL);
 	print_word(w.name != NULL ? w.name : name);
 	print_options(l);
-	(void)fputs(adds_money ? " --real-money --" : " --", stderr);
+	print_additions(l);
+	print_word("--");
 	print_command(l, w.program);
 	if (w.name == NULL)
 		(void)fputs("  A new name buys every call again. To continue "
 		    "an earlier run, give its name;\n  `payonce list --runs` "
 		    "shows the names.\n", stderr);
-	return true;
+	return has_words ? EXIT_CODE_FAILED : EXIT_CODE_USAGE;
 }
 
 static bool
 is_batch(const char *out)
 {
-	char	 marker[OUT_MAX + sizeof("/" BATCH_MARKER)];
+	char	 marker[PATH_MAX];
 
 	(void)snprintf(marker, sizeof(marker), "%s/" BATCH_MARKER, out);
 	return is_file(marker);
@@ -376,65 +408,156 @@ read_batch(struct line *l, const char **model, const char **file)
 	return true;
 }
 
-static bool
-complete_batch(struct line *l)
-{
-	const char	*model = NULL, *file = NULL, *placeholder;
-	char		 new_out[OUT_MAX], new_model[MODEL_NAME_MAX] = "";
-	bool		 adds_money, is_real, has_out;
+struct batch_words {
+	const char	*model, *file, *out;
+	char		 new_out[OUT_MAX], new_model[MODEL_NAME_MAX];
+	char		*prompt;	/* NULL: none is proposed */
+	bool		 lacks_prompt;
+};
 
-	if (!read_batch(l, &model, &file))
-		return false;
-	has_out = find_option(l, "out") >= 0;
-	if (has_out && model != NULL && file != NULL)
-		return false;
-	adds_money = lacks_real_money(l);
-	is_real = adds_money || find_option(l, "real-money") >= 0;
-	placeholder = is_real ? "MODEL" : "KIND";
-	note_missing(l, model == NULL, placeholder);
-	note_missing(l, file == NULL, "FILE");
-	note_missing(l, !has_out, "--out");
-	note_missing(l, adds_money, "--real-money");
-	propose_out(file, new_out);
-	if (model == NULL && is_real)
-		start_propose(has_out ? value_of(l, "out") : new_out,
-		    value_of(l, "model"), new_model);
-	if (new_model[0] != '\0')
-		model = new_model;
-	if (adds_money)
-		drop_flag(l, "no-wait");
-	/* The preview names a batch that has these answers, so let it ask. */
-	if (isatty(STDIN_FILENO) == 1)
-		drop_flag(l, "yes");
-	print_opening(l, adds_money, model == NULL || file == NULL);
-	print_word(model != NULL ? model : placeholder);
-	print_word(file != NULL ? file : "FILE");
-	print_options(l);
-	if (!has_out) {
-		print_word("--out");
-		print_word(new_out);
+static const struct conf_provider *
+find_provider(const struct conf *conf, const char *name)
+{
+	struct models	 all;
+
+	if (conf_find_provider(conf, name) == NULL) {
+		name = models_read(&all, conf) ? models_choose(&all, name) :
+		    NULL;
+		models_done(&all);
 	}
-	(void)fputs(adds_money ? " --real-money\n" : "\n", stderr);
-	if (model == new_model)
+	return name != NULL ? conf_find_provider(conf, name) : NULL;
+}
+
+/* For an existing batch nothing is guessed: another prompt buys every row. */
+static void
+complete_prompt(const struct line *l, struct batch_words *w,
+    const struct conf_provider *p)
+{
+	const struct batch	 b = { .path = w->file,
+				    .sheet = value_of(l, "sheet"),
+				    .encoding = value_of(l, "encoding"),
+				    .name_column = value_of(l, "name") };
+	const bool		 is_new = !is_batch(w->out) &&
+				    !has(l, "dedupe");
+	struct jtext		 required = { NULL, 0 };
+	struct buf		 rules;
+
+	buf_init(&rules, INPUT_BYTES_MAX);
+	if (!w->lacks_prompt && p != NULL && !has(l, "set|attach") &&
+	    chat_put_rules(p->provider, p->desc, &rules) == 0 &&
+	    json_at(jtext_of(&rules), "prompt/body").at != NULL &&
+	    (required = jtext_child(jtext_of(&rules), "requires")).at == NULL)
+		required = (struct jtext){ "[]", 2 };
+	if (w->lacks_prompt || (required.at != NULL &&
+	    (is_new || !jtext_is_empty(required))))
+		w->prompt = propose_prompt(&b, required);
+	w->lacks_prompt |= w->prompt != NULL;
+	if (!is_new) {
+		mem_free(w->prompt);
+		w->prompt = NULL;
+	}
+	buf_done(&rules);
+}
+
+/* What depends on the provider files: the model, its key and its prompt. */
+static void
+complete_request(struct line *l, struct batch_words *w)
+{
+	struct conf	*conf = is_real(l) ? models_load_conf(value_of(l,
+			    "settings")) : NULL;
+	const struct conf_provider *p = NULL;
+	char		 variable[KEY_VARIABLE_MAX];
+
+	if (w->model == NULL && is_real(l))
+		start_propose(conf, w->out, value_of(l, "model"), w->new_model);
+	if (w->new_model[0] != '\0')
+		w->model = w->new_model;
+	if (conf != NULL && w->model != NULL)
+		p = find_provider(conf, w->model);
+	l->adds_keys = p != NULL && !has(l, "env-file|key-file") &&
+	    envfile_has_key(conf, p->desc->name, variable);
+	if (w->file != NULL && !has(l, "prompt|template"))
+		complete_prompt(l, w, p);
+	conf_free(&conf);
+}
+
+static void
+print_batch(struct line *l, const struct batch_words *w)
+{
+	if (l->adds_money)
+		drop_flag(l, "no-wait");
+	/* The preview shows the prompt and names a twin, so let it ask. */
+	if (isatty(STDIN_FILENO) == 1 || w->lacks_prompt)
+		drop_flag(l, "yes");
+	print_opening(l, w->model == NULL || w->file == NULL ||
+	    (w->lacks_prompt && w->prompt == NULL));
+	print_word(w->model != NULL ? w->model : l->missing[0]);
+	print_word(w->file != NULL ? w->file : "FILE");
+	print_options(l);
+	if (w->out == w->new_out) {
+		print_word("--out");
+		print_word(w->out);
+	}
+	print_additions(l);
+	if (w->lacks_prompt) {
+		print_word("--prompt");
+		print_word(w->prompt != NULL ? w->prompt : "PROMPT");
+	}
+	(void)fputs(w->prompt != NULL ? "\n" PROPOSE_NOTE : "\n", stderr);
+	if (w->model == w->new_model)
 		(void)fputs("  `payonce models` lists other models, with their "
 		    "prices.\n", stderr);
-	if (!has_out)
-		explain_out(new_out);
-	return true;
+	if (w->out == w->new_out)
+		explain_out(w->out);
 }
 
-static bool
-examine(struct line l, bool (*complete)(struct line *))
+/* A missing prompt may be a guess, so it alone refuses no command here. */
+static int
+complete_batch(struct line *l)
 {
-	bool	 is_incomplete;
+	struct batch_words	 w = { .model = NULL };
+	bool			 has_words;
+	int			 rc;
+
+	if (!read_batch(l, &w.model, &w.file))
+		return 0;
+	w.out = value_of(l, "out");
+	w.lacks_prompt = has(l, "system|fields|schema") &&
+	    !has(l, "prompt|template");
+	l->adds_money = !is_real(l) && start_lacks_service(l->cli);
+	note_missing(l, w.model == NULL, is_real(l) ? "MODEL" : "KIND");
+	note_missing(l, w.file == NULL, "FILE");
+	note_missing(l, w.out == NULL, "--out");
+	has_words = l->nmissing == 0 && !w.lacks_prompt;
+	if (has_words && !l->adds_money && (access(w.out, F_OK) == 0 ||
+	    has(l, "prompt|template|env-file") || !is_file(".env")))
+		return 0;
+	propose_out(w.file, w.new_out);
+	w.out = w.out != NULL ? w.out : w.new_out;
+	complete_request(l, &w);
+	note_missing(l, l->adds_money, "--real-money");
+	note_missing(l, l->adds_keys, "--env-file");
+	note_missing(l, w.lacks_prompt, "--prompt");
+	rc = !has_words ? EXIT_CODE_USAGE : l->nmissing > 1 ? EXIT_CODE_FAILED :
+	    0;
+	if (rc != 0)
+		print_batch(l, &w);
+	mem_free(w.prompt);
+	return rc;
+}
+
+static int
+examine(struct line l, int (*complete)(struct line *))
+{
+	int	 rc;
 
 	l.roles = mem_array((size_t)l.argc + 1, sizeof(*l.roles));
-	is_incomplete = l.roles != NULL && complete(&l);
+	rc = l.roles != NULL ? complete(&l) : 0;
 	mem_free(l.roles);
-	return is_incomplete;
+	return rc;
 }
 
-bool
+int
 incomplete_run(const struct cli *cli, int argc, char **argv,
     const struct opt *opts, size_t nopts)
 {
@@ -442,7 +565,7 @@ incomplete_run(const struct cli *cli, int argc, char **argv,
 	    .argc = argc, .argv = argv }, complete_run);
 }
 
-bool
+int
 incomplete_batch(const struct cli *cli, int argc, char **argv,
     const struct opt *opts, size_t nopts)
 {

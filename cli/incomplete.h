@@ -2,17 +2,18 @@
  * incomplete.h - the error for a run or batch that lacks arguments.
  *
  * Both functions take a verb's arguments before they are parsed.  If any are
- * missing, they name all of them, print the complete command and return true.
- * Other mistakes are left to the parser, and a lone --real-money to start.c.
+ * missing, they name all of them, print the complete command and return an exit
+ * code; else 0.  Other mistakes are left to the parser.  If only one option is
+ * missing, start.c or batch/propose.c reports it, with the reason.
  */
 #ifndef PAYONCE_CLI_INCOMPLETE_H
 #define PAYONCE_CLI_INCOMPLETE_H
 
 #include "cli/cli.h"
 
-bool	incomplete_run(const struct cli *, int argc, char **argv,
+int	incomplete_run(const struct cli *, int argc, char **argv,
 	    const struct opt *, size_t nopts);
-bool	incomplete_batch(const struct cli *, int argc, char **argv,
+int	incomplete_batch(const struct cli *, int argc, char **argv,
 	    const struct opt *, size_t nopts);
 
 #endif

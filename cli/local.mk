@@ -48,6 +48,7 @@ libcli_a_SOURCES = \
 	cli/batch/preview.c \
 	cli/batch/preview.h \
 	cli/batch/prompt.c \
+	cli/batch/propose.c \
 	cli/batch/rows.c \
 	cli/batch/settings.c \
 	cli/batch/saving.c \

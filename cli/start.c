@@ -33,11 +33,25 @@ advise_real_money(void)
 	    (struct again){ .option = "--real-money", .dropped = "--no-wait" });
 }
 
+bool
+start_lacks_service(const struct cli *cli)
+{
+	return cli->conninfo == NULL && !models_has_service(cli);
+}
+
+bool
+start_has_keys(void)
+{
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
+		if (sdk_variable(s->keys) != NULL)
+			return true;
+	return false;
+}
+
 int
 start_need_service(const struct cli *cli)
 {
-	if (cli->conf_path != NULL || cli->conninfo != NULL ||
-	    instance_is_shadowed())
+	if (!start_lacks_service(cli))
 		return 0;
 	cli_fail(cli, NULL, "no service is configured: %s does not exist, and "
 	    "there is no -c FILE%s", conf_default_path(NULL),
@@ -51,8 +65,7 @@ start_refuse_option(const struct cli *cli, const char *why)
 {
 	const int	 rc = cli_usage(cli, "%s", why);
 
-	if (cli->conf_path == NULL && cli->conninfo == NULL &&
-	    !instance_is_shadowed())
+	if (start_lacks_service(cli))
 		advise_real_money();
 	return rc;
 }
@@ -72,21 +85,18 @@ start_run(const struct cli *cli, const struct instance *o, const char *env_file)
 	struct conf	*conf;
 	char		 variable[KEY_VARIABLE_MAX];
 
-	if (env_file == NULL && !envfile_has_key(NULL, NULL, variable))
+	if (env_file == NULL && !envfile_has_vendor(NULL, variable))
 		return 0;
 	/* The settings may name the variables of further vendors. */
 	conf = o->settings != NULL ? models_load_conf(o->settings) : NULL;
 	conf_free(&conf);
 	if (env_file != NULL)
 		return envfile_load(cli, NULL, env_file);
-	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
-		if (sdk_variable(s->keys) != NULL) {
-			cli_fail(cli, NULL, "warning: %s is only in ./.env, so "
-			    "that vendor is not served; --env-file .env reads "
-			    "it", variable);
-			return 0;
-		}
-	return refuse_key(cli, variable);
+	if (!start_has_keys())
+		return refuse_key(cli, variable);
+	cli_fail(cli, NULL, "warning: %s is only in ./.env, so that vendor is "
+	    "not served; --env-file .env reads it", variable);
+	return 0;
 }
 
 static int
@@ -176,7 +186,6 @@ start_batch(const struct cli *cli, struct instance *o, struct start *s)
 		rc = choose(cli, conf, o, s);
 	if (rc == 0 && conf != NULL && conf_find_provider(conf, o->provider) &&
 	    s->env_file == NULL && o->key_file == NULL &&
-	    !models_has_key(conf, o->provider) &&
 	    envfile_has_key(conf, o->provider, variable))
 		rc = refuse_key(cli, variable);
 	conf_free(&conf);
@@ -185,27 +194,28 @@ start_batch(const struct cli *cli, struct instance *o, struct start *s)
 
 /* The first common vendor whose key is present; else the help's example. */
 static void
-propose_by_key(char ret[MODEL_NAME_MAX])
+propose_by_key(const struct conf *conf, char ret[MODEL_NAME_MAX])
 {
 	static const char *const common[] = { "openai_chat", "anthropic",
 				    "gemini", "mistral", "groq", "deepseek",
 				    "xai_chat", "openrouter", "fal",
 				    "replicate" };
-	struct conf		*conf = models_load_conf(NULL);
+	char			 variable[KEY_VARIABLE_MAX];
 	size_t			 first = 0;
 
 	for (size_t i = sizeof(common) / sizeof(*common); i-- > 0;)
 		if (conf != NULL && conf_find_provider(conf, common[i]) &&
-		    models_has_key(conf, common[i]))
+		    (start_has_keys() ? models_has_key(conf, common[i]) :
+		    envfile_has_key(conf, common[i], variable)))
 			first = i;
 	(void)strlcpy(ret, first > 0 ? common[first] : "gpt-5.4-mini",
 	    MODEL_NAME_MAX);
-	conf_free(&conf);
 }
 
 /* For an existing batch nothing is guessed: another model buys every row. */
 void
-start_propose(const char *out, const char *model, char ret[MODEL_NAME_MAX])
+start_propose(const struct conf *conf, const char *out, const char *model,
+    char ret[MODEL_NAME_MAX])
 {
 	char	*provider = directory_read_in(out, PROVIDER_FILE, 4096);
 	char	*key = directory_read_in(out, BATCH_MARKER, 4096);
@@ -218,7 +228,7 @@ start_propose(const char *out, const char *model, char ret[MODEL_NAME_MAX])
 	else if (model != NULL && (key == NULL || earlier != NULL))
 		(void)strlcpy(ret, model, MODEL_NAME_MAX);
 	else if (key == NULL)
-		propose_by_key(ret);
+		propose_by_key(conf, ret);
 	mem_free(provider);
 	mem_free(key);
 }

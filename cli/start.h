@@ -1,7 +1,7 @@
 /*
  * start.h - what a batch or run settles before it joins an instance.
  *
- * Each function returns 0, or an exit code after saying what to type instead.
+ * An int result is 0, or an exit code after saying what to type instead.
  */
 #ifndef PAYONCE_CLI_START_H
 #define PAYONCE_CLI_START_H
@@ -21,6 +21,10 @@ struct start {
 	char		 provider[MODEL_NAME_MAX];
 };
 
+/* Whether neither an option nor a configuration names a service. */
+bool	start_lacks_service(const struct cli *);
+/* Whether the environment has any vendor's key. */
+bool	start_has_keys(void);
 /* Without --real-money: fails if there is no configuration to use. */
 int	start_need_service(const struct cli *);
 /* Says what needs --real-money, and prints the command with it. */
@@ -34,7 +38,7 @@ int	start_batch(const struct cli *, struct instance *, struct start *);
  * Proposes a model or provider for the batch in this directory: the one that
  * it has used, else one whose key is present.  Without any, ret is unchanged.
  */
-void	start_propose(const char *out, const char *model,
+void	start_propose(const struct conf *, const char *out, const char *model,
 	    char ret[MODEL_NAME_MAX]);
 /* Notes the provider in --out, so that a rerun chooses it again. */
 void	start_remember(const struct instance *, const struct start *);

@@ -188,6 +188,8 @@ plan(struct batch *b, struct preview *p)
 		return EXIT_CODE_FAILED;
 	if (b->is_resumed && b->job[0] == '\0')
 		return refuse_unknown(b);
+	if (b->job[0] == '\0' && propose_check(b) != 0)
+		return EXIT_CODE_FAILED;
 	if (b->is_retry && b->job[0] != '\0' && judge_answers(b) != 0)
 		return EXIT_CODE_FAILED;
 	return server_check(b) != 0 ? EXIT_CODE_FAILED : preview_show(b, p);
@@ -410,9 +412,9 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	};
 	int		 rc;
 
-	if (incomplete_batch(cli, argc, argv, opts, sizeof(opts) /
-	    sizeof(opts[0])))
-		return EXIT_CODE_USAGE;
+	if ((rc = incomplete_batch(cli, argc, argv, opts, sizeof(opts) /
+	    sizeof(opts[0]))) != 0)
+		return rc;
 	if ((argc = opts_take_repeated(cli, argc, argv, "set", o.settings,
 	    REPEATS_MAX)) < 0 || (argc = opts_take_repeated(cli, argc, argv,
 	    "redo", b.redo, REPEATS_MAX)) < 0)

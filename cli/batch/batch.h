@@ -243,6 +243,8 @@ void	former_done(struct batch *);
 
 /* workbook.c: encoding_open() that also takes .xlsx; NULL after the error */
 FILE	*workbook_open(struct batch *);
+/* The file itself if it is a workbook; else NULL, without an error. */
+FILE	*workbook_open_zip(const char *path);
 /* After a bad header: the table may be on another sheet. */
 void	workbook_name_sheets(const struct batch *);
 FILE	*workbook_convert(const struct batch *, enum xlsx_reading);
@@ -302,6 +304,22 @@ const char	*fill_next_name(const char **at, size_t *ret_len);
 const struct field	*fill_field(const struct row *, const char *name,
 			    size_t len);
 bool	fill_is_listed(const char *list, const char *name);
+/* Whether a member of this name is the text of a request. */
+bool	fill_is_required(const char *member);
+
+/* propose.c */
+
+#define PROPOSE_NOTE	"  That --prompt sends only this column's cell. Add " \
+			"your instructions to it.\n"
+
+/*
+ * A prompt for the batch's file, which the caller frees.  NULL if the file is
+ * unreadable, or if its rows are requests by the rules' list "requires".  If
+ * that list is absent, no row is taken for a request.
+ */
+char	*propose_prompt(const struct batch *, struct jtext required);
+/* Refuses a new batch whose rows the API cannot take without a prompt. */
+int	propose_check(const struct batch *);
 
 /* placeholder.c: name and len are a result of fill_next_name() */
 

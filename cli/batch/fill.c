@@ -62,8 +62,8 @@ fill_is_listed(const char *list, const char *name)
 	return false;
 }
 
-static bool
-is_required(const char *member)
+bool
+fill_is_required(const char *member)
 {
 	return fill_is_listed("prompt,text,input,content,promptText,"
 	    "positivePrompt", member);
@@ -164,13 +164,13 @@ put_cell(struct batch *b, struct row *r, const struct field *f,
     const char *member, struct buf *out)
 {
 	const char	*s = f->text;
-	const bool	 is_prose = is_required(member) ||
+	const bool	 is_prose = fill_is_required(member) ||
 			    (strcasestr(member, "prompt") != NULL &&
 			    strcasestr(member, "negative") != NULL) ||
 			    fill_is_listed("system,system_prompt,$file",
 			    member);
 
-	if (*s == '\0' && (is_required(member) || member[0] == '$'))
+	if (*s == '\0' && (fill_is_required(member) || member[0] == '$'))
 		return refuse(r, f, "the cell is empty");
 	if (*s == '\0' && f->json.at == NULL)
 		return FILL_OMITTED;
@@ -251,7 +251,7 @@ put_text(struct batch *b, struct row *r, const struct field *f, bool is_prompt,
 
 	if (check_calculated(r, f) != 0)
 		return PO_EINVAL;
-	if (!is_prompt && f->text[0] == '\0' && is_required(f->name))
+	if (!is_prompt && f->text[0] == '\0' && fill_is_required(f->name))
 		return refuse(r, f, "the cell is empty");
 	if (is_prompt && has_failed(f->text) &&
 	    !fill_is_listed(b->text_columns, f->name))

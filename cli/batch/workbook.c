@@ -10,8 +10,8 @@
 #include "common/err.h"
 #include "common/mem.h"
 
-static FILE *
-open_zip(const char *path)
+FILE *
+workbook_open_zip(const char *path)
 {
 	struct stat	 st;
 	char		 head[4];
@@ -121,7 +121,7 @@ workbook_open(struct batch *b)
 	struct xlsx_report	*report = &b->report;
 	FILE			*out;
 
-	if ((b->workbook = open_zip(b->path)) == NULL) {
+	if ((b->workbook = workbook_open_zip(b->path)) == NULL) {
 		if (b->sheet != NULL) {
 			cli_fail(b->cli, NULL, "%s: --sheet needs an .xlsx "
 			    "workbook", b->path);

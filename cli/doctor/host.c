@@ -446,13 +446,16 @@ readiness(struct doctor *d)
 static void
 exposed(const char *path, bool is_backup, void *doctor)
 {
-	char	*next = is_backup ? mem_printf("chmod 600 %s", path) :
+	char	*quoted = words_quote(path);
+	char	*next = is_backup && quoted != NULL ?
+		    mem_printf("chmod 600 %s", quoted) :
 		    mem_strdup("run `payonce setup` again, which moves it into "
 		    "a passfile; then change it in the database");
 
 	doctor_say(doctor, HEALTH_WARN, "password", next, "%s has a database "
 	    "password, and every user can read it", path);
 	mem_free(next);
+	mem_free(quoted);
 }
 
 static bool

@@ -10,6 +10,7 @@
 #include "cli/run/own.h"
 #include "cli/run/run.h"
 #include "common/codec.h"
+#include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "common/text.h"
@@ -135,7 +136,7 @@ refuse_address(const struct attempt *a)
 static int
 refuse_pass(const struct attempt *a)
 {
-	char	 name[TEXT_MAX] = "";
+	char	 name[TEXT_MAX] = "", *command;
 
 	json_copy(report_member(a, "budget"), name, sizeof(name));
 	cli_fail(a->cli, NULL, "--pass would bypass the budget \"%s\"", name);
@@ -144,10 +145,12 @@ refuse_pass(const struct attempt *a)
 	if (jtext_type(report_member(a, "limit")) == JTEXT_STRING) {
 		(void)fputs("  To run without its limit:\n", stderr);
 		closing_print_again(a->choices.limit_option, "none");
-	} else
-		(void)fputs("  Leave out --pass, or remove that budget: from "
-		    "the --settings, or with\n  `payonce budget --limit "
-		    "none`.\n", stderr);
+	} else if ((command = closing_verb_command(a)) != NULL) {
+		(void)fprintf(stderr, "  Leave out --pass, or remove that "
+		    "budget: from the --settings, or with\n    %s budget "
+		    "--limit none\n", command);
+		mem_free(command);
+	}
 	return EXIT_CODE_FAILED;
 }
 

@@ -41,14 +41,7 @@ static const struct {
 static struct jtext
 cause_of(const struct attempt *a, const char *code)
 {
-	struct jtext_iter	 it;
-	struct jtext		 cause;
-
-	jtext_iter_init(&it, report_member(a, "causes"));
-	while (jtext_iter_next(&it, NULL, &cause))
-		if (jtext_is(jtext_child(cause, "code"), code))
-			return cause;
-	return (struct jtext){ 0 };
+	return report_find(a, "causes", "code", code);
 }
 
 static void
@@ -108,9 +101,8 @@ closing_print_again(const char *option, const char *value)
 	    .dropped = strcmp(option, "--price") != 0 ? option : NULL });
 }
 
-/* How other verbs reach the attempt's database, or NULL; the caller frees. */
-static char *
-verb_command(const struct attempt *a)
+char *
+closing_verb_command(const struct attempt *a)
 {
 	const char	*place = a->own == NULL ? a->cli->conf_path :
 			    a->own->has_state_option ? a->own->state : NULL;
@@ -151,7 +143,7 @@ explain_decision(const struct attempt *a)
 static void
 advise_stops(const struct attempt *a, bool has_failed)
 {
-	char		*command = verb_command(a);
+	char		*command = closing_verb_command(a);
 	struct stops	 s = { .cli = a->cli, .out = stderr, .noun = "call",
 			    .prefix = "payonce: ", .command = command,
 			    .steps = has_failed ? STEP(REPEAT) : 0 };
@@ -201,7 +193,7 @@ static void
 advise_instance_limit(const struct attempt *a)
 {
 	struct limit_use use;
-	char		*command = verb_command(a);
+	char		*command = closing_verb_command(a);
 
 	if (limits_read(report_member(a, "limits/instance"), &use)) {
 		limits_explain(a->cli, &use, stderr);
@@ -267,10 +259,7 @@ advise_refused(const struct attempt *a)
 		closing_print_again(a->choices.limit_option, "none");
 	}
 	if (cause_of(a, "misplaced_key").at != NULL)
-		(void)fputs("  payonce's key is valid only at the base URL of "
-		    "the key that it replaced. Set that\n  base URL, such as "
-		    "OPENAI_BASE_URL, to the program's address, or give --keep "
-		    "VARIABLE.\n", stderr);
+		variables_print_misplaced(a, cause_of(a, "misplaced_key"));
 	if (a->choices.only_replays) {
 		(void)fputs("  To get what is missing from the provider, with "
 		    "its key:\n", stderr);

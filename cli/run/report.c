@@ -105,16 +105,17 @@ report_prefix(const struct attempt *a, const char *vendor)
 	    (struct jtext){ 0 };
 }
 
-static struct jtext
-own_path(const struct attempt *a, const char *prefix)
+struct jtext
+report_find(const struct attempt *a, const char *list, const char *member,
+    const char *text)
 {
 	struct jtext_iter	 it;
-	struct jtext		 account;
+	struct jtext		 object;
 
-	jtext_iter_init(&it, report_member(a, "accounts"));
-	while (jtext_iter_next(&it, NULL, &account))
-		if (jtext_is(jtext_child(account, "prefix"), prefix))
-			return jtext_child(account, "path");
+	jtext_iter_init(&it, report_member(a, list));
+	while (jtext_iter_next(&it, NULL, &object))
+		if (jtext_is(jtext_child(object, member), text))
+			return object;
 	return (struct jtext){ 0 };
 }
 
@@ -132,9 +133,11 @@ report_openai_path(const struct attempt *a, char *ret, size_t cap)
 
 	if (prefix.at != NULL) {
 		json_copy(prefix, name, sizeof(name));
+		account = report_find(a, "accounts", "prefix", name);
 		/* The gateway adds a path that is too long to repeat here. */
 		if ((size_t)snprintf(ret, cap, "/%s%s", name, text_of(
-		    own_path(a, name), collides ? "" : "/v1", path)) >= cap)
+		    jtext_child(account, "path"), collides ? "" : "/v1",
+		    path)) >= cap)
 			(void)snprintf(ret, cap, "/%s", name);
 		return true;
 	}

@@ -303,13 +303,13 @@ cmd_run(struct cli *cli, int argc, char **argv)
 	struct attempt		 a = { .cli = cli, .watcher_fd = -1 };
 	struct choices		*c = &a.choices;
 	struct own		 instance = { .origin = NULL };
-	const char		*key_file = NULL, *env_file = NULL;
+	const char		*key_file = NULL;
 	const char		*max_spend = NULL, *expected = NULL;
 	bool			 is_own = false;
 	const struct opt	 opts[] = { { "limit", &c->limit, NULL },
 	    { "max-spend", &max_spend, NULL },
 	    { "key-file", &key_file, NULL }, { "real-money", NULL, &is_own },
-	    { "env-file", &env_file, NULL },
+	    { "env-file", &c->env_file, NULL },
 	    { "rebuy-below", &c->rebuy_below, NULL },
 	    { "rebuy-expected", &expected, NULL }, { "park", &c->park, NULL },
 	    { "rebuy-total", &c->rebuy_total, NULL },
@@ -324,8 +324,9 @@ cmd_run(struct cli *cli, int argc, char **argv)
 
 	while (own < argc && strcmp(argv[own], "--") != 0)
 		own++;
-	if (incomplete_run(cli, argc, argv, opts, sizeof(opts) / sizeof(*opts)))
-		return EXIT_CODE_USAGE;
+	if ((rc = incomplete_run(cli, argc, argv, opts, sizeof(opts) /
+	    sizeof(*opts))) != 0)
+		return rc;
 	if ((rc = take_lists(&a, own, argv)) < 0 || (rc = opts_parse(cli, rc,
 	    argv, opts, sizeof(opts) / sizeof(opts[0]), 1, 1)) < 0)
 		return opts_status(rc);
@@ -342,10 +343,10 @@ cmd_run(struct cli *cli, int argc, char **argv)
 	instance.options.only_replays = c->only_replays;
 	if ((rc = check_words(&a, &instance, is_own, key_file)) != 0)
 		return rc;
-	if (!is_own && env_file != NULL)
+	if (!is_own && c->env_file != NULL)
 		return start_refuse_option(cli, START_NEEDED);
-	if (is_own && (env_file != NULL || !c->only_replays) &&
-	    (rc = start_run(cli, &instance.options, env_file)) != 0)
+	if (is_own && (c->env_file != NULL || !c->only_replays) &&
+	    (rc = start_run(cli, &instance.options, c->env_file)) != 0)
 		return rc;
 	defer_signals(&a, instance.options.leaves_jobs);
 	if (!is_own)

@@ -23,6 +23,7 @@ enum { TEXT_MAX = 1024, MONEY_MAX = 96 };
 
 /* The options that decide what is bought.  The lists end with NULL. */
 struct choices {
+	const char	*env_file;
 	const char	*limit;
 	const char	*limit_option;	/* the user's name for it */
 	const char	*rebuy_below, *rebuy_total;
@@ -68,6 +69,9 @@ bool	 report_get(struct attempt *, const char *query);
 /* The same after the change that the query names. */
 bool	 report_put(struct attempt *, const char *query);
 struct jtext	 report_member(const struct attempt *, const char *path);
+/* The first object of a list whose member has this text; absent without one. */
+struct jtext	 report_find(const struct attempt *, const char *list,
+		    const char *member, const char *text);
 /* A count; 0 if it is absent. */
 long long	 report_count(const struct attempt *, const char *path);
 long long	 count_of(struct jtext);
@@ -99,6 +103,8 @@ int	 choices_apply(struct attempt *);
 int	 variables_export(struct attempt *);
 /* A closing line for a command from which no call has arrived. */
 void	 variables_print_unused(const struct attempt *, bool has_failed);
+/* Closing lines for that cause of refusals, "misplaced_key". */
+void	 variables_print_misplaced(const struct attempt *, struct jtext cause);
 
 /* closing.c */
 
@@ -106,6 +112,8 @@ void	 variables_print_unused(const struct attempt *, bool has_failed);
 void	 closing_print(const struct attempt *, int status);
 /* Prints the command line with an option and its value; see again.h. */
 void	 closing_print_again(const char *option, const char *value);
+/* How other verbs reach the attempt's database, or NULL; the caller frees. */
+char	*closing_verb_command(const struct attempt *);
 
 /* objects.c */
 

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/again.h"
+#include "cli/envfile.h"
 #include "cli/run/preload.h"
 #include "cli/run/sdks.h"
 #include "common/fdutil.h"
@@ -31,11 +33,18 @@ count_direct(const struct attempt *a, const struct sdk *s)
 
 /* Ends a warning with what would protect a direct call. */
 static void
-print_remedy(const struct sdk *s)
+print_remedy(const struct attempt *a, const struct sdk *s)
 {
 	const struct sdk	*held = sdks_find_key(s->vendor);
+	char			 variable[KEY_VARIABLE_MAX];
 
-	if (held == NULL)
+	if (held == NULL && a->choices.env_file == NULL &&
+	    envfile_has_vendor(s->vendor, variable)) {
+		(void)fprintf(stderr, "To protect such calls with the %s in "
+		    "./.env, which buys them once more:\n", variable);
+		again_print(stderr, &(struct again){
+		    .option = "--env-file .env" });
+	} else if (held == NULL)
 		(void)fprintf(stderr, "To protect such calls, export the key "
 		    "as %s, or give --env-file FILE.\n", s->keys[0]);
 	else
@@ -60,7 +69,7 @@ uncounted_warn_direct(const struct attempt *a)
 		    "to %s, with a key that payonce does not hold for that "
 		    "address. No limit counts it, and a rerun buys it again. ",
 		    s->vendor);
-		print_remedy(s);
+		print_remedy(a, s);
 		fd = open(said, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 		fd_close(&fd);
 	}
@@ -131,6 +140,6 @@ uncounted_print(const struct attempt *a)
 			(void)fprintf(stderr, "payonce: %lld call%s went "
 			    "directly to %s, at an unknown cost. ", calls,
 			    calls == 1 ? "" : "s", s->vendor);
-			print_remedy(s);
+			print_remedy(a, s);
 		}
 }

@@ -4,8 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/again.h"
+#include "cli/models.h"
 #include "cli/run/preload.h"
 #include "cli/run/sdks.h"
+#include "common/conf/conf.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/text.h"
@@ -160,4 +163,51 @@ variables_print_unused(const struct attempt *a, bool has_failed)
 			    "$PAYONCE_RUN_URL/%s and the key $PAYONCE_KEY.\n",
 			    s->vendor, s->vendor);
 	}
+}
+
+/* The base URL of the shipped API for chat completions there, or NULL. */
+static const char *
+find_chat_base(const struct conf *conf, const char *origin)
+{
+	for (size_t i = 0; conf != NULL && i < conf->nproviders; i++) {
+		const struct conf_provider *p = &conf->providers[i];
+		const struct desc_item	*url = desc_find(p->desc, "submit.url");
+		const char		*base = provider_base(p->provider);
+
+		if (url != NULL && url->nvalues > 0 &&
+		    strcmp(url->values[0], "/chat/completions") == 0 &&
+		    url_origin_len(base) == strlen(origin) &&
+		    strncmp(base, origin, strlen(origin)) == 0)
+			return base;
+	}
+	return NULL;
+}
+
+/*
+ * The usual case is OpenAI's SDK with another vendor's address in the program.
+ * If other calls were served, a new base URL might divert those too.
+ */
+void
+variables_print_misplaced(const struct attempt *a, struct jtext cause)
+{
+	struct conf	*conf = models_load_conf(NULL);
+	char		 origin[TEXT_MAX], variable[TEXT_MAX];
+	const char	*base = find_chat_base(conf, text_of(jtext_child(cause,
+			    "path"), "", origin));
+
+	(void)fputs("  payonce's key is valid only at the base URL of the key "
+	    "that it replaced.\n", stderr);
+	if (base != NULL && count_of(jtext_child(cause, "paths")) <= 1 &&
+	    text_is_same(getenv("OPENAI_API_KEY"), a->key) &&
+	    report_count(a, "bought") + report_count(a, "replayed") == 0) {
+		(void)fprintf(stderr, "  If OPENAI_API_KEY is your key for "
+		    "%s:\n", origin);
+		(void)snprintf(variable, sizeof(variable), "OPENAI_BASE_URL=%s",
+		    base);
+		again_print(stderr, &(struct again){ .variable = variable });
+	} else
+		(void)fputs("  Set that base URL, such as OPENAI_BASE_URL, to "
+		    "the program's address, or give\n  --keep VARIABLE.\n",
+		    stderr);
+	conf_free(&conf);
 }

@@ -452,7 +452,7 @@ class Meaning(Case):
             ("a\n1\n", ("--prompt", "{{a}}", "--fields", "x,x"), 2, "twice"),
             ("a\n1\n", ("--prompt", "{{a}}", "--schema", '{"x": "string"}'), 2, "not a JSON Schema"),
             ("a\n1\n", ("--prompt", "{{a}}", "--set", "x"), 2, "NAME=VALUE"),
-            ("a\n1\n", FIELDS, 2, "need --prompt"),
+            ("a\n1\n", FIELDS, 2, "(?s)--prompt is missing.*--prompt '{{a}}'"),
             ("a,Photo\n1,a.jpg\n", ("--prompt", "{{a}}", "--dry-run"), 0, "--attach Photo"),
             ("a,Model\n1,o3\n", ("--prompt", "{{a}}", "--dry-run"), 0, "model={{model}}"),
         ]:

@@ -24,9 +24,9 @@ def payonce(*words, status=0, keys=("OPENAI_API_KEY",), **variables):
     return rig.finish(site.payonce(*words, keys=keys, **variables), status)
 
 
-def paste(said, status=0, keys=("OPENAI_API_KEY",)):
-    command, = re.findall(r"(?m)^    (\S*payonce .*)$", said)
-    return rig.finish(site.start("sh", "-c", command, keys=keys), status)
+def paste(said, status=0, keys=("OPENAI_API_KEY",), more=""):
+    command, = re.findall(r"(?m)^    ((?:cd .*)?\S*payonce .*)$", said)
+    return rig.finish(site.start("sh", "-c", command + more, keys=keys), status)
 
 
 def models(*words, **options):
@@ -132,6 +132,44 @@ class Incomplete(Case):
         self.assertIn("1 reused", paste(payonce("batch", *words, status=2)[1])[0])
         self.assertRegex(payonce("batch", file, *rest, status=2)[1], r"(?s)buys every row again.*here: 0-earlier")
 
+    def test_a_prompt_and_a_key_file_are_proposed_with_the_rest(self):
+        self.dotenv(f"OPENAI_API_KEY={KEY}\n")
+        (site.top / "bare.csv").write_text("id,It's text\n1,tag73\n")
+        _, err = payonce("batch", "bare.csv", "--yes", status=2, keys=())
+        self.assertIn("MODEL, --out, --real-money, --env-file and --prompt are missing", err)
+        self.assertNotIn("--yes", err)
+        for _ in range(2):
+            self.assertIn("1 of 1 done", paste(err, keys=(), more=" --yes")[0])
+        self.assertEqual(len(site.till.charges["tag73"]), 1)
+        self.assertIn("--prompt PROMPT", payonce("batch", "bare.csv", status=2)[1])
+        for more in [], ["--real-money"]:
+            _, err = payonce("batch", "gpt-4o", "bare.csv", "--out", "b2", *more, status=1, keys=())
+            self.assertIn("--real-money --env-file .env --prompt '{{It", err)
+        _, err = payonce("batch", "gpt-4o", "bare.csv", "--out", "b2", "--real-money", "--dry-run", status=1)
+        self.assertIn("tag73", paste(err)[0])
+
+    def test_the_key_in_the_file_chooses_the_vendor(self):
+        self.dotenv("FAL_KEY=made-up\n")
+        self.assertRegex(payonce("batch", "a.csv", status=2, keys=())[1], "batch fal .* --env-file .env")
+        self.assertIn("--env-file .env -- true", payonce("run", "true", status=2, keys=())[1])
+        self.assertNotIn("--env-file", payonce("batch", "a.csv", status=2)[1])
+
+    def test_which_files_need_a_prompt(self):
+        for model, text, proposed in [
+                ("gpt-4o", "Prompt;note\nhi;a longer cell\n", ["Prompt"]), ("gpt-4o", '{"id": 1, "q": "why"}', ["q"]),
+                ("gpt-4o", '{"messages": []}', []), ("gpt-4o", '{"custom_id": "a", "body": {}}', []),
+                ("gpt-4o", "PK\3\4", []), ("text-embedding-3-small", "input\nhi\n", []),
+                ("gpt-image-1", "product\nmug\n", ["product"]), ("gpt-image-1", "name,prompt\na,mug\n", []),
+                ("fal", "image_url\n@a.png\n", [])]:
+            (site.top / "rows.txt").write_text(text)
+            _, err = payonce("batch", model, "rows.txt", status=2)
+            self.assertEqual((re.findall("{{(.*)}}", err), err.count("payonce batch:")), (proposed, 1), text)
+
+    def test_on_a_terminal_the_proposal_asks(self):
+        line = "bin/payonce batch gpt-4o a.csv --yes --prompt x --real-money"
+        screen = rig.finish(site.start("script", "-qec", line, "/dev/null", keys=()), 2)[0]
+        self.assertIn(line.replace(" --yes", "") + " --out a-answers\n", screen)
+
     def test_random_words(self):
         rng = random.Random(1)
         words = "--", "-", "", "--out", "--out=", "--keep", "--max-spend", "--yes", "--json", "sh", ".", "/", "é" * 300, "-1"
@@ -197,11 +235,36 @@ class Advice(Case):
     def test_a_run(self):
         self.dotenv(f"OTHER=1\nexport OPENAI_API_KEY = '{KEY}' # mine\n")
         _, err = payonce("run", "it's", "--", sys.executable, "-c", ASK, "tag31", status=1, keys=())
-        _, err = paste(err, status=1, keys=())
         self.assertNotIn(KEY, err)
         for replayed in 0, 1:
             out, said = paste(err, keys=())
             self.assertEqual((out, rig.counts(said)), ("other: None\n", (replayed, 1 - replayed)))
+
+    def test_a_parked_row_is_bought_by_its_batch(self):
+        (site.top / "quick.conf").write_text("provider openai_chat { find { retry_for = 1 } }\n")
+        site.till.errors["tag33"].append((500, "server_error"))
+        payonce("batch", "gpt-4o", *sheet("it's lost", "tag33"), "--real-money", "--settings", "quick.conf", status=1)
+        self.assertNotIn("openai_chat--", payonce("show", "--job", "it's lost")[0])
+        said = payonce("parked")[0]
+        self.assertNotIn("requeue", said)
+        command, = re.findall(r"(?m)cd .* --retry-parked$", said)
+        for _ in range(2):
+            self.assertIn("1 of 1 done", paste(f"    cd /; {command} --yes")[0])
+        self.assertEqual(len(site.till.charges["tag33"]), 2)
+
+    def test_a_budget_is_removed_in_the_instance_that_has_it(self):
+        words = "run", "passed", "--real-money", "--state", site.state, "--pass", "/x", "--", "true"
+        payonce("budget", "--limit", "5")
+        _, err = payonce(*words, status=1)
+        self.assertIn(f"--state {site.state} budget", err)
+        paste(err)
+        payonce(*words)
+
+    def test_rows_beyond_the_limit_wait_for_it(self):
+        out, _ = payonce("batch", "gpt-4o", *sheet("tight", "tag34"), "--real-money", "--max-spend", "0.000001",
+                         "--max-tokens", "9", status=1)
+        self.assertIn("0 of 1 done, 1 waiting for the budget", out)
+        self.assertNotIn("a hold", out)
 
     def test_an_option_without_real_money(self):
         for more in ("--env-file", "/dev/null"), ("--concurrency", "2", "--no-wait"):

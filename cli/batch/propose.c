@@ -1,0 +1,166 @@
+/*
+ * propose.c - finds that a file needs a --prompt, and proposes one.
+ *
+ * It reads only the first row, and leaves the file's errors to rows.c.
+ */
+#include <sys/stat.h>
+
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/again.h"
+#include "cli/batch/batch.h"
+#include "common/mem.h"
+#include "common/process/exitcodes.h"
+#include "provider/json.h"
+
+/* A pipe is not opened, since it can be read only once. */
+static FILE *
+open_text(struct batch *b)
+{
+	struct decoding	 d = { .name = b->encoding, .is_lenient = true };
+	struct stat	 st;
+	char		 error[DECODE_ERROR_MAX];
+	FILE		*bytes, *text = NULL;
+
+	if (strcmp(b->path, "-") == 0 || stat(b->path, &st) != 0 ||
+	    !S_ISREG(st.st_mode))
+		return NULL;
+	if ((b->workbook = workbook_open_zip(b->path)) != NULL) {
+		if ((text = tmpfile()) == NULL || xlsx_convert(
+		    fileno(b->workbook), b->sheet, XLSX_VALUES, text, NULL,
+		    &b->report) == 0)
+			return text;
+		(void)fclose(text);
+		return NULL;
+	}
+	if ((bytes = decode_snapshot(b->path, error)) != NULL) {
+		text = decode_file(bytes, &d, error);
+		(void)fclose(bytes);
+	}
+	return text;
+}
+
+/* An API for media lists no members; it takes a text or a file. */
+static bool
+is_request(const struct row *r, struct jtext required)
+{
+	struct jtext_iter	 it;
+	struct jtext		 v;
+	char			 member[ROW_NAME_MAX] = "";
+
+	if (required.at == NULL)
+		return false;
+	jtext_iter_init(&it, required);
+	while (jtext_iter_next(&it, NULL, &v)) {
+		json_copy(v, member, sizeof(member));
+		if (fill_field(r, member, strlen(member)) != NULL)
+			return true;
+	}
+	for (size_t i = 0; member[0] == '\0' && i < r->count; i++)
+		if (fill_is_required(r->fields[i].name) ||
+		    fnmatch("@([@{[]|http?(s):|data:)*", r->fields[i].text,
+		    FNM_EXTMATCH) == 0)
+			return true;
+	return false;
+}
+
+/* It names the column "prompt", or else the one with the longest cell. */
+static char *
+propose_for(const struct row *r, struct jtext required)
+{
+	const struct field	*best = NULL;
+	char			*name, *prompt;
+
+	if (is_request(r, required))
+		return NULL;
+	for (const struct field *f = r->fields; f < r->fields + r->count; f++)
+		if (f->name[0] != '\0' &&
+		    (best == NULL || strlen(f->text) > strlen(best->text)))
+			best = f;
+	if (fill_field(r, "prompt", 6) != NULL)
+		best = fill_field(r, "prompt", 6);
+	name = best != NULL ? term_clean(best->name) : NULL;
+	prompt = name != NULL ? mem_printf("{{%s}}", name) : NULL;
+	mem_free(name);
+	return prompt;
+}
+
+static char *
+read_object(const struct batch *b, FILE *text, struct jtext required)
+{
+	struct row	 row = { .count = 0 };
+	struct buf	 clean;
+	char		*line = NULL, *prompt = NULL;
+	size_t		 cap = 0;
+
+	buf_init(&clean, INPUT_BYTES_MAX);
+	if (getline(&line, &cap, text) > 0 && line[0] == '{' &&
+	    jtext_clean(line, strlen(line), &clean) == 0 &&
+	    rows_split_object(&row, jtext_of(&clean)) == 0 &&
+	    rows_find_body(b, &row, jtext_of(&clean)).at == NULL)
+		prompt = propose_for(&row, required);
+	rows_clear_object(&row);
+	buf_done(&clean);
+	free(line);
+	(void)fclose(text);
+	return prompt;
+}
+
+static char *
+read_cells(const struct batch *b, FILE *text, struct jtext required)
+{
+	struct row	 row = { .count = 0 };
+	struct sheet	 s;
+	char		*prompt;
+
+	if (rows_open_sheet(b, &s, text) == 0 && sheet_next(&s) == 1)
+		for (size_t i = 0; i < s.ncolumns && i < ROW_FIELDS_MAX; i++)
+			row.fields[row.count++] = (struct field){
+			    .name = s.columns[i], .text = s.cells[i] };
+	prompt = propose_for(&row, required);
+	sheet_close(&s);
+	return prompt;
+}
+
+char *
+propose_prompt(const struct batch *given, struct jtext required)
+{
+	struct batch	 b = { .path = given->path, .sheet = given->sheet,
+			    .encoding = given->encoding,
+			    .name_column = given->name_column };
+	FILE		*text = open_text(&b);
+	char		*prompt = NULL;
+
+	if (text != NULL)
+		prompt = rows_are_json(&b, text) ? read_object(&b, text,
+		    required) : read_cells(&b, text, required);
+	if (b.workbook != NULL)
+		(void)fclose(b.workbook);
+	return prompt;
+}
+
+/* The advice lacks --yes, so that nobody buys a guessed prompt unseen. */
+int
+propose_check(const struct batch *b)
+{
+	const struct jtext	 required = jtext_child(jtext_of(&b->rules),
+				    "requires");
+	char			 member[ROW_NAME_MAX] = "", *prompt;
+
+	json_copy(json_at(required, "0"), member, sizeof(member));
+	if (member[0] == '\0' || b->prompt.text != NULL ||
+	    buf_left(&b->template) > 0 ||
+	    strchr(buf_text(&b->settings), '"') != NULL ||
+	    (prompt = propose_prompt(b, required)) == NULL)
+		return 0;
+	cli_fail(b->cli, NULL, "%s: line %u: the API needs \"%s\", so --prompt "
+	    "is missing\n  The complete command:", b->path, b->slots[0].line,
+	    member);
+	again_print(stderr, &(struct again){ .option = "--prompt",
+	    .value = prompt });
+	(void)fputs(PROPOSE_NOTE, stderr);
+	mem_free(prompt);
+	return EXIT_CODE_FAILED;
+}
