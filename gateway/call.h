@@ -162,6 +162,8 @@ void	read_begin(struct call *);
 /* identity.c: sets print and identity, also the run's; 0 or PO_ENOMEM */
 
 int	identity_compute(struct call *);
+/* After that, adds the present body's identities as the run's last choices. */
+int	identity_add_fallback(struct call *);
 
 /* run/resumable.c */
 

@@ -383,23 +383,35 @@ walk_of(const struct call *c, const char *url)
 	    .is_batch = c->route.is_unlisted && unlisted_is_batch(url) };
 }
 
-/* Adds the identities at a URL: as an unlisted call of 0.6, and as today. */
+static void
+put_alias(struct run_call *r, const char *alias)
+{
+	if (strstr(r->aliases, alias) != NULL)
+		return;
+	(void)strlcat(r->aliases, alias, sizeof(r->aliases));
+	(void)strlcat(r->aliases, " ", sizeof(r->aliases));
+}
+
+/*
+ * Adds the identities at a URL: as an unlisted call of 0.6, and as today.  The
+ * first may omit a header that counts, so a "u" restricts it to such calls.
+ */
 static int
 add_aliases(struct call *c, const char *url)
 {
 	const struct conf_kind	*k = unlisted_kind(c);
-	const struct walk	 walks[] = { { .url = url, .provider = k !=
-				    NULL ? k->api : c->route.provider },
-				    walk_of(c, url) };
-	char			 one[SHA256_TEXT], *all = c->run.aliases;
-	int			 rc = 0;
+	const struct walk	 unlisted = { .url = url, .provider = k !=
+				    NULL ? k->api : c->route.provider };
+	char			 old[1 + SHA256_TEXT] = "u", one[SHA256_TEXT];
+	int			 rc;
 
-	for (size_t i = 0; rc == 0 && i < 2; i++)
-		if ((rc = make_identities(c, walks[i], NULL, one)) == 0 &&
-		    strstr(all, one) == NULL)
-			(void)snprintf(all + strlen(all),
-			    sizeof(c->run.aliases) - strlen(all), "%s ", one);
-	return rc;
+	if ((rc = make_identities(c, unlisted, NULL, old + 1)) != 0 ||
+	    (rc = make_identities(c, walk_of(c, url), NULL, one)) != 0)
+		return rc;
+	if (strcmp(old + 1, one) != 0)
+		put_alias(&c->run, old);
+	put_alias(&c->run, one);
+	return 0;
 }
 
 /* A run replays a request that it has made under another of the versions. */
@@ -436,7 +448,6 @@ make_aliases(struct call *c)
 	const char	*former = c->run.former, *url = c->route.bare;
 	int		 rc = 0;
 
-	c->run.aliases[0] = '\0';
 	if (former == NULL && !walk_of(c, url).is_batch &&
 	    provider_version(c->route.provider, 0) == NULL)
 		return 0;
@@ -445,6 +456,19 @@ make_aliases(struct call *c)
 	if (rc == 0)
 		rc = add_aliases(c, url);
 	return rc != 0 ? rc : add_versions(c);
+}
+
+int
+identity_add_fallback(struct call *c)
+{
+	char	 one[SHA256_TEXT];
+	int	 rc;
+
+	put_alias(&c->run, c->run.identity);
+	if ((rc = make_aliases(c)) == 0 && (rc = make_identities(c, walk_of(c,
+	    c->route.bare), NULL, one)) == 0)
+		put_alias(&c->run, one);
+	return rc;
 }
 
 int
@@ -459,6 +483,7 @@ identity_compute(struct call *c)
 			    is_plain ? o->identity : NULL,
 			    is_of_run ? r->identity : NULL);
 
+	r->aliases[0] = '\0';
 	if (rc == 0 && is_of_run && (rc = make_aliases(c)) == 0)
 		rc = make_print(c, true, r->print);
 	if (is_plain)

@@ -1,24 +1,62 @@
 /*
- * content.c - identifies a call by the content of the uploads that it names.
+ * content.c - identifies a call by the content of the files that it names.
  *
  * Only the identity changes.  The envelope and the task's input are complete by
  * then, so the vendor gets the upload's URL.
+ *
+ * An SDK with a base URL gets an old result as a data: URL (files.c), and may
+ * pass it to a call that was bought with the original URL.  That form of the
+ * request therefore counts if the run does not know the one that was sent.
  */
 #include <string.h>
 
+#include "common/codec.h"
 #include "common/err.h"
 #include "common/jtext.h"
 #include "common/mem.h"
 #include "gateway/call.h"
 #include "provider/forward.h"
 
-enum { URL_MAX = 16 << 10 };
+enum { URL_MAX = 16 << 10, PIECE = 4096 };
 
 static bool
 is_url(struct jtext string)
 {
 	return string.len < URL_MAX && (jtext_starts(string,
 	    "https://") || jtext_starts(string, "http://"));
+}
+
+static bool
+is_inline(struct jtext string)
+{
+	return jtext_starts(string, "data:") &&
+	    memchr(string.at, ',', string.len) != NULL;
+}
+
+/* Appends the digest of an inline file's bytes, or "" if it is not base64. */
+static int
+put_digest(struct buf *list, struct jtext string)
+{
+	const char		*end = string.at + string.len - 1;
+	const char		*at = string.at + strcspn(string.at, ",") + 1;
+	struct codec_decoder	 decoder = { .is_hex = false };
+	struct evp_md_ctx_st	*sum;
+	uint8_t			 bytes[PIECE];
+	char			 digest[SHA256_TEXT];
+	bool			 is_valid = true;
+
+	if (sha256_new(&sum) != 0)
+		return PO_ENOMEM;
+	while (is_valid && at < end) {
+		size_t	 len = end - at < PIECE ? (size_t)(end - at) : PIECE;
+		size_t	 used = 0;
+
+		is_valid = codec_decode(&decoder, at, len, bytes, &used) == 0;
+		sha256_add(sum, bytes, used);
+		at += len;
+	}
+	return sha256_end(&sum, digest) != 0 ? PO_ENOMEM :
+	    buf_printf(list, "\"%s\"", is_valid ? digest : "");
 }
 
 int
@@ -33,9 +71,10 @@ content_collect(struct call *c)
 		return 0;
 	buf_init(&list, FORWARD_MAX);
 	while (rc == 0 && jtext_next_string(&at, &string))
-		if (is_url(string))
-			rc = buf_printf(&list, "%c%.*s", buf_left(&list) > 0 ?
-			    ',' : '[', (int)string.len, string.at);
+		if ((is_url(string) || is_inline(string)) && (rc = buf_putc(
+		    &list, buf_left(&list) > 0 ? ',' : '[')) == 0)
+			rc = is_url(string) ? buf_put(&list, string.at,
+			    string.len) : put_digest(&list, string);
 	if (rc == 0 && buf_left(&list) > 0 && (rc = buf_putc(&list, ']')) == 0)
 		c->preloaded.urls = buf_steal(&list, NULL);
 	buf_done(&list);
@@ -50,29 +89,37 @@ content_begin(struct call *c, void (*then)(struct call *))
 	call_move(c, CALL_ADMIT);
 }
 
-/* The result has a row for each URL, in order. */
+/*
+ * The result has a row for each URL and inline file, in order.  The fallback
+ * also has the original URL of each inline result.
+ */
 static int
-identify(struct call *c, const PGresult *res)
+identify(struct call *c, const PGresult *res, bool is_fallback)
 {
 	const struct buf	 sent = c->order.body;
-	const char		*at = buf_text(&sent), *done = at, *content;
+	const char		*at = buf_text(&sent), *done = at, *name;
 	struct buf		*body = &c->order.body;
 	struct jtext		 string;
+	bool			 is_link, is_changed = false;
 	int			 row = 0, rc = 0;
 
 	buf_init(body, sent.max);
 	while (rc == 0 && jtext_next_string(&at, &string)) {
-		if (!is_url(string))
+		if (!(is_link = is_url(string)) && !is_inline(string))
 			continue;
-		saved_inline(c, string, res, row);
-		if ((content = db_text(res, row++, "content")) == NULL)
+		if (is_link && !is_fallback)
+			saved_inline(c, string, res, row);
+		name = db_text(res, row++, is_link ? "content" : "address");
+		if (name == NULL || (!is_link && !is_fallback))
 			continue;
-		rc = buf_printf(body, "%.*s\"payonce-upload:%s\"",
-		    (int)(string.at - done), done, content);
+		rc = buf_printf(body, is_link ? "%.*s\"payonce-upload:%s\"" :
+		    "%.*s%s", (int)(string.at - done), done, name);
+		is_changed |= !is_fallback || !is_link;
 		done = at;
 	}
-	if (rc == 0 && buf_left(body) > 0 && (rc = buf_puts(body, done)) == 0)
-		rc = identity_compute(c);
+	if (rc == 0 && is_changed && (rc = buf_puts(body, done)) == 0)
+		rc = is_fallback ? identity_add_fallback(c) :
+		    identity_compute(c);
 	buf_done(body);
 	*body = sent;
 	return rc;
@@ -86,7 +133,7 @@ on_resolved(void *arg, const PGresult *res)
 	call_move(c, CALL_ADMIT);
 	if (res == NULL || !caller_is_open(&c->caller))
 		return;
-	if (identify(c, res) != 0)
+	if (identify(c, res, false) != 0 || identify(c, res, true) != 0)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
 	else
 		c->preloaded.on_resolved(c);
@@ -98,8 +145,9 @@ void
 content_resolve(struct call *c)
 {
 	call_send(c, "SELECT * FROM json_array_elements_text($3) WITH "
-	    "ORDINALITY u(url, n), payonce.run_file_of($1, $2, "
-	    "sha256(convert_to(u.url, 'UTF8'))) ORDER BY u.n", 3,
+	    "ORDINALITY u(url, n), payonce.run_file_of($1, $2, CASE WHEN "
+	    "u.url LIKE 'http%' THEN sha256(convert_to(u.url, 'UTF8')) ELSE "
+	    "decode(u.url, 'hex') END) ORDER BY u.n", 3,
 	    (const char *[]){ c->client, c->run.name, c->preloaded.urls }, NULL,
 	    on_resolved);
 }

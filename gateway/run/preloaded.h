@@ -41,7 +41,7 @@ void	 storage_record(struct call *);
 
 /* content.c */
 
-/* Collects the URLs in a paid call's body; 0 or PO_ENOMEM. */
+/* Collects a paid call's URLs and its inline files' digests; 0 or PO_ENOMEM. */
 int	 content_collect(struct call *);
 /* Computes the identity with each uploaded file's digest for its URL. */
 void	 content_begin(struct call *, void (*then)(struct call *));

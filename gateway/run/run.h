@@ -11,7 +11,7 @@
 #include "common/text.h"
 #include "gateway/gateway.h"
 
-enum { RUN_ALIASES = 8 };
+enum { RUN_ALIASES = 12 };
 
 /* What run_admit() sends next. */
 enum run_step {
@@ -26,7 +26,7 @@ struct run_call {
 	char		 print[SHA256_TEXT];	/* these two: identity.c */
 	char		 identity[SHA256_TEXT];
 	/* If it has several, all its identities in order of precedence. */
-	char		 aliases[RUN_ALIASES * SHA256_TEXT + 2];
+	char		 aliases[RUN_ALIASES * (SHA256_TEXT + 1) + 1];
 	char		*former;	/* from former_url() */
 	/* Reads a free call again, if 0.6 has recorded it as unlisted. */
 	int		(*read_unlisted)(struct call *);

@@ -11,23 +11,17 @@
 #include "common/mem.h"
 #include "gateway/call.h"
 #include "provider/forward.h"
-#include "provider/unlisted.h"
 
 enum { RESPONSE_MAX = 64 << 10 };
 
 bool
 storage_route(struct call *c)
 {
-	const struct conf	*conf = c->gateway->conf;
-	const struct conf_kind	*k = conf->kinds, *end = k + conf->nkinds;
+	const struct conf_kind	*k;
 	const char		*method = gateway_method(c->caller.request);
 
-	if (c->preloaded.origin[0] == '\0')
-		return false;
-	while (k < end && !(provider_is_unlisted(k->api) &&
-	    conf_has_prefix(conf, k, c->url)))
-		k++;
-	if (k == end || !forward_is_free_host(k->api, c->preloaded.origin) ||
+	if (c->preloaded.origin[0] == '\0' || (k = unlisted_kind(c)) == NULL ||
+	    !forward_is_free_host(k->api, c->preloaded.origin) ||
 	    !unlisted_route(c))
 		return false;
 	c->found = ROUTE_FOUND;

@@ -157,7 +157,9 @@ BEGIN
 			   AND (c.finished_at < p_before) IS NOT TRUE)),
 	whole AS (SELECT o.job_id FROM old o GROUP BY o.job_id
 		HAVING count(*) = (SELECT count(*) FROM payonce.generation_task t
-			WHERE t.job_id = o.job_id))
+			WHERE t.job_id = o.job_id)
+		   -- As an aggregate, it is evaluated once per job.
+		   AND NOT payonce.run_is_active(min(o.job_id)))
 	SELECT coalesce(array_agg(o.id ORDER BY o.id), '{}'),
 	    coalesce(array_agg(o.attempt ORDER BY o.id), '{}'),
 	    array_agg(DISTINCT o.job_id) INTO tasks, attempts, v_jobs
@@ -303,6 +305,10 @@ BEGIN
 	-- A batch's command line has its prompt.
 	UPDATE payonce.job j SET command = NULL WHERE j.command IS NOT NULL AND j.id = ANY (
 	    ARRAY(SELECT t.job_id FROM payonce.generation_task t WHERE t.id = ANY (v_ids)));
+	-- run_is_stale() needs the input to tell whether a call has changed an object.
+	UPDATE payonce.run_mention m SET is_change = payonce.run_changes_object(t, m.object)
+	  FROM payonce.generation_task t
+	 WHERE t.id = ANY (v_ids) AND m.key = t.dedupe_key AND m.is_change IS NULL;
 	v_attachments := ARRAY(SELECT unnest(t.attachments)
 	    FROM payonce.generation_task t WHERE t.id = ANY (v_ids));
 	UPDATE payonce.generation_task t

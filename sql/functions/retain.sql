@@ -77,6 +77,9 @@ BEGIN
 		DELETE FROM payonce.call_object o WHERE o.ctid = ANY (ARRAY(
 			SELECT x.ctid FROM payonce.call_object x
 			 WHERE x.task_id IS NULL AND x.made_at < p_before
+			   -- A rerun gets the same id, and must be able to use it.
+			   AND NOT EXISTS (SELECT FROM payonce.run_upload u
+				WHERE u.object = x.id)
 			 LIMIT 1000 FOR UPDATE SKIP LOCKED)) RETURNING 1),
 	events AS (
 		DELETE FROM payonce.kind_event e WHERE e.id = ANY (ARRAY(
@@ -96,6 +99,7 @@ BEGIN
 			 WHERE x.created_at < p_before AND NOT EXISTS (
 				SELECT FROM payonce.generation_task t
 				 WHERE t.job_id = x.id)
+			   AND NOT payonce.run_is_active(x.id)
 			 LIMIT 1000 FOR UPDATE SKIP LOCKED)) RETURNING 1),
 	-- A host that has been away for that long is not waited for.
 	entries AS (

@@ -1,6 +1,5 @@
 // The same as libraries.py, for Node.js.
 import { request } from "node:https";
-import { text } from "node:stream/consumers";
 
 const proxy = process.env.OFFICE_PROXY;
 const agent = proxy && new (await import("https-proxy-agent")).HttpsProxyAgent(proxy);
@@ -9,9 +8,19 @@ if (proxy) {
   undici.setGlobalDispatcher(new undici.ProxyAgent(proxy));
 }
 
+async function text(pieces) {
+  let data = "";
+  for await (const piece of pieces) {
+    const more = Buffer.from(piece).toString("latin1");
+    if (!data && more.startsWith("data:")) console.log("event");
+    data += more;
+  }
+  return data;
+}
+
 async function fetchWith(fetcher, url, options) {
   const response = await fetcher(url, options);
-  return [response.status, response.url, await response.text()];
+  return [response.status, response.url, await text(response.body)];
 }
 
 const libraries = {
@@ -21,7 +30,7 @@ const libraries = {
     const dispatcher = (proxy ? new undici.ProxyAgent(proxy) : new undici.Agent())
       .compose(undici.interceptors.redirect({ maxRedirections: 1 }));
     const response = await undici.request(url, { ...options, dispatcher });
-    return [response.statusCode, String(response.context.history.at(-1)), await response.body.text()];
+    return [response.statusCode, String(response.context.history.at(-1)), await text(response.body)];
   },
   // The key is set after the request was made, and the body is chunked.
   https: (url, options) => new Promise((resolve, reject) => {
@@ -36,8 +45,8 @@ const libraries = {
   }),
   async axios(url, { method, headers, body }) {
     const response = await (await import("axios")).default(
-      { url, method, headers, data: body, httpsAgent: agent, responseType: "text", validateStatus: null });
-    return [response.status, response.request.res.responseUrl, response.data];
+      { url, method, headers, data: body, httpsAgent: agent, responseType: "stream", validateStatus: null });
+    return [response.status, response.request.res.responseUrl, await text(response.data)];
   },
 };
 

@@ -3,16 +3,34 @@
 usage: libraries.py LIBRARY,... '[[URL, HEADERS, BODY], ...]'
 
 Variables are expanded, and LIBRARY stands for the library's name.  A failed connection has status 0.
-OFFICE_PROXY names a proxy for all requests.
+OFFICE_PROXY names a proxy for all requests.  A line "event" is printed when a stream begins to arrive.
 """
 
 import asyncio
+import functools
 import importlib
 import json
 import os
 import sys
 
 PROXY = os.environ.get("OFFICE_PROXY")
+
+
+def add(data, piece):
+    if not data and piece.startswith(b"data:"):
+        print("event", flush=True)
+    return data + piece
+
+
+def read(pieces):
+    return functools.reduce(add, pieces, b"")
+
+
+async def read_async(pieces):
+    data = b""
+    async for piece in pieces:
+        data = add(data, piece)
+    return data
 
 
 async def send(library, method, url, headers, body):
@@ -23,20 +41,21 @@ async def send(library, method, url, headers, body):
             response = module.build_opener(module.ProxyHandler(proxies)).open(module.Request(url, body, headers))
         except module.HTTPError as error:
             response = error
-        return response.status, response.url, response.read()
+        return response.status, response.url, read(response)
     if library == "aiohttp":
         async with module.ClientSession(headers=headers, proxy=PROXY) as session:
             response = await session.request(method, url, data=body)
-            return response.status, response.request_info.url, await response.read()
+            return response.status, response.request_info.url, await read_async(response.content)
     if library == "requests":
         response = module.request(method, url, headers=headers, data=body, proxies=proxies, stream=True)
-    elif library.endswith("async"):
+        return response.status_code, response.url, read(response.iter_content(None))
+    if library.endswith("async"):
         async with module.AsyncClient(headers=headers, proxy=PROXY, follow_redirects=True, timeout=60) as client:
-            response = await client.request(method, url, content=body)
-    else:
-        response = module.request(method, url, headers=headers, content=body, proxy=PROXY, follow_redirects=True,
-                                  timeout=60)
-    return response.status_code, response.url, response.content
+            response = await client.send(client.build_request(method, url, content=body), stream=True)
+            return response.status_code, response.url, await read_async(response.aiter_bytes())
+    with module.stream(method, url, headers=headers, content=body, proxy=PROXY, follow_redirects=True,
+                       timeout=60) as response:
+        return response.status_code, response.url, read(response.iter_bytes())
 
 
 for library in sys.argv[1].split(","):

@@ -41,6 +41,18 @@ def arrivals(tag):
     return [(seen.host + seen.path, seen.key) for seen in vendors.seen if f"tag-{tag}-".encode() in seen.body]
 
 
+def sql(statement):
+    port, socket = (studio.state / "pg/postmaster.pid").read_text().splitlines()[3:5]
+    return finish(studio.start("psql", "-XAtq", "-h", socket, "-p", port, "-U", "payonce", "-c", statement))[0].strip()
+
+
+def age(prompt):
+    """The call ended eight days ago."""
+    processes.wait(lambda: sql(f"""SET session_replication_role = replica;
+        UPDATE payonce.generation_task SET finished_at = now() - interval '8 days'
+         WHERE input->>'prompt' = '{prompt}' AND finished_at IS NOT NULL RETURNING id"""), "the call to end")
+
+
 class Case(testcase.TestCase):
     def tearDown(self):
         ours = (studio.state / "gateway.key").read_text().strip()
@@ -94,6 +106,16 @@ class Shared(Case):
         self.assertEqual(proxy.seen, ["other.example:443"] * len(ALL))
         self.assertEqual((counts(self.err), charges("each")), ((3 * len(ALL), 0), 3 * len(ALL)))
         self.assertNotIn("is new", self.err)
+
+    def test_a_stream_arrives_as_it_is_made(self):
+        request = chat("stream", "api.mistral.ai/v1", "$MISTRAL_API_KEY", "mistral-small-latest")
+        request[2]["stream"] = True
+        process = studio.run("stream", "sh", "-c", script(ALL, request))
+        for library in ALL:
+            self.assertEqual(process.stdout.readline(), "event\n", library)
+            vendors.printed.release()
+            self.assertRegex(process.stdout.readline(), f"200.*tag-stream-{library} .*the rest.*DONE")
+        self.assertEqual(counts(finish(process)[1]), (0, len(ALL)))
 
     def test_another_key_goes_directly_and_is_counted(self):
         printed = self.warnings_at_charges(script(ALL, draw("foreign", "second-key")))
@@ -237,16 +259,52 @@ subprocess.run(os.environ["CHILD"], shell=True, env=dict(os.environ, PYTHONPATH=
         url = animate("clip")
         made = vendors.charges["tag-old-fetch"][0]
         del vendors.files[made]
-        port, socket = (studio.state / "pg/postmaster.pid").read_text().splitlines()[3:5]
-        finish(studio.start("psql", "-h", socket, "-p", port, "-U", "payonce", "payonce", "-c", """
-            SET session_replication_role = replica;
-            UPDATE payonce.generation_task SET finished_at = finished_at - interval '8 days'
-             WHERE input->>'prompt' = 'tag-old-fetch'"""))
+        age("tag-old-fetch")
         self.assertEqual(animate("clip", "newclip"), url)
         self.assertEqual(charges("clip"), 1)
         self.assertIn(b'"data:image/png;base64,', next(r.body for r in vendors.seen if b"newclip" in r.body))
         for row in self.send(ALL, [url, {}, None]):
             self.assertIn(made, row[3])
+
+    def test_an_inlined_result_stands_for_its_url(self):
+        def predict(*inputs, **options):
+            rows = self.shell(script(["urllib"], *([
+                "$REPLICATE_BASE_URL/v1/models/black-forest-labs/flux-schnell/predictions",
+                {"Authorization": "Bearer $REPLICATE_API_TOKEN", "Prefer": "wait"},
+                {"input": {"prompt": f"tag-{tag}-", "image": image}}] for tag, image in inputs)), **options)
+            return [json.loads(json.loads(row)[3]) for row in rows.splitlines()]
+
+        # The file is padded, so that a request which has it is spooled.
+        vendors.on_charge = lambda _: vendors.files.update(
+            {(name := list(vendors.files)[-1]): vendors.files[name] + bytes(15000)})
+        url = predict(("still", ""))[0]["output"][0]
+        age("tag-still-")
+        # Without the preload no file is indexed, so "twice" is bought in both forms, as by 0.6.
+        still, moving, _ = predict(("still", ""), ("moving", url), ("twice", url), more=["--no-preload"])
+        inlined = still["output"][0]
+        self.assertRegex(inlined, "^data:")
+        twice = predict(("twice", inlined), more=["--no-preload"])[0]
+        others = inlined[:-8] + "BBBBBBBB", "data:,", "data:text/plain,\u00e9 %"
+        for expected in (2, 4), (6, 0):
+            got = predict(("moving", inlined), ("twice", inlined), ("later", inlined), *(("moving", o) for o in others))
+            self.assertEqual((got[0]["id"], got[1]["id"], counts(self.err)), (moving["id"], twice["id"], expected))
+
+    def test_a_purge_takes_the_files_of_a_run_with_it(self):
+        def purge(*words):
+            finish(studio.start("our bin/payonce", "purge", *words, "--state", studio.state))
+
+        program = "node sdks.mjs fal-upload tag-purged-"
+        first = self.shell(program)
+        job = sql(f"SELECT job_id FROM payonce.run WHERE name = '{self.id()}'")
+        age("tag-purged-")
+        purge("--older-than", "9d")
+        self.assertEqual(self.shell(program), first)
+        purge("--task", sql(f"SELECT id FROM payonce.generation_task WHERE job_id = {job}"))
+        self.shell(program, 1)
+        self.assertIn("purged", self.err)
+        self.assertEqual(charges("purged"), 1)
+        purge("--older-than", "180h")
+        self.assertEqual(sql(f"SELECT count(*) FROM payonce.run_file WHERE job_id = {job}"), "0")
 
 
 class Alone(Case):

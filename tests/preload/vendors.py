@@ -134,7 +134,19 @@ class Api(Handler):
                 "checksums": {}, "metadata": {}, "created_at": "2026-01-01T00:00:00Z",
                 "expires_at": "2999-01-01T00:00:00Z", "urls": {"get": f"https://api.replicate.com/v1/files/{name}"}}
 
+    def events(self):
+        """The stream ends only after the program has printed its first event."""
+        chunk = {"id": "c", "object": "chat.completion.chunk", "created": 1, "model": "m"}
+        for text, reason in (self.text(), None), ("the rest", "stop"):
+            if reason and not self.server.printed.acquire(timeout=60):
+                yield None
+            choices = [{"index": 0, "delta": {"content": text}, "finish_reason": reason}]
+            yield f"data: {json.dumps(chunk | {'choices': choices})}\n\n".encode()
+        yield b"data: [DONE]\n\n"
+
     def chat(self):
+        if json.loads(self.data).get("stream"):
+            return self.send(200, {"Content-Type": "text/event-stream"}, self.events())
         return {"id": "c", "object": "chat.completion", "created": 1, "model": json.loads(self.data).get("model"),
                 "choices": [{"index": 0, "finish_reason": "stop",
                              "message": {"role": "assistant", "content": self.text()}}],
@@ -196,6 +208,7 @@ class Vendors(Server):
         self.numbers, self.seen, self.files = itertools.count(1), [], {}
         self.charges, self.gate, self.on_charge = collections.defaultdict(list), threading.Event(), lambda _: None
         self.gate.set()
+        self.printed = threading.Semaphore(0)
         self.certificate, key = top / "vendors.crt", top / "vendors.key"
         subprocess.run([
             "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",

@@ -84,6 +84,12 @@ class Stale(Base):
             self.assert_stops(talk(turns))
         self.assert_goes_on(self.assert_stops(talk("xbc")), "--redo", 3)
 
+    def test_a_purged_turn_is_still_in_its_conversation(self):
+        self.script(talk("ab"))
+        tasks = rig.finish(site.payonce("list", "--json", "--job", self.tag))[0].splitlines()
+        rig.finish(site.payonce("purge", "--task", max(json.loads(task)["id"] for task in tasks), "--state", site.state))
+        self.assert_goes_on(self.assert_stops(talk("ac")), "--redo", 2)
+
     def test_a_program_that_keeps_the_id_continues(self):
         name = self.script(talk("ab"))[0].split()[1]
         self.script(f"talk={name}\n" + talk("c").split("\n", 1)[1])
@@ -142,6 +148,12 @@ class Paths(Base):
         self.assertEqual((first[0], len(self.charges)), (again[0], 2))
         self.assertNotIn("price", first[1])
         self.assertLessEqual({"POST /upload/v1/files", "POST /v1/interactions"}, set(shop.seen))
+
+    def test_another_api_revision_is_another_request(self):
+        text = """post $G/%s/interactions "{'model': 'gemini-2.5-flash', 'input': 'TAG'}" -H Api-Revision:%s"""
+        for version, revision, charges in ("v1beta", "", 1), ("v1beta", "a", 2), ("v1", "b", 3), ("v1", "a", 3):
+            self.script(text % (version, revision))
+            self.assertEqual(len(self.charges), charges)
 
     def test_an_overload_is_free_only_in_the_foreground(self):
         text = """ask() { post $G/v1/interactions "{'model': 'gemini-2.5-flash', 'input': 'TAG', %s}"; }; (ask); ask"""

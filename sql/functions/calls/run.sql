@@ -297,6 +297,7 @@ BEGIN
 END $$;
 
 -- The first of a request's identities under which the run has a call or an upload, or NULL.
+-- One with the prefix "u" counts only if an unlisted call has had it, even a redone one.
 CREATE OR REPLACE FUNCTION payonce.run_known_identity(p_job bigint, p_run text,
     p_aliases text[], p_account text, p_salt text) RETURNS text
 LANGUAGE plpgsql SECURITY DEFINER
@@ -309,7 +310,13 @@ DECLARE
 	v_key	text;
 BEGIN
 	FOREACH v_alias IN ARRAY p_aliases LOOP
-		v_print := payonce.run_print(p_job, p_run, NULL, v_alias, p_account, p_salt);
+		v_print := payonce.run_print(p_job, p_run, NULL, right(v_alias, 64), p_account, p_salt);
+		IF v_alias LIKE 'u%' THEN
+			CONTINUE WHEN NOT (SELECT bool_or(payonce.is_unlisted(t.provider))
+			    FROM payonce.run_call c JOIN payonce.generation_task t
+			      ON t.id = c.task_id OR t.dedupe_key = payonce.run_key(p_run, v_print, c.n)
+			   WHERE c.job_id = p_job AND c.print = v_print);
+		END IF;
 		FOR v_key IN SELECT payonce.run_key(p_run, v_print, s.n) FROM (SELECT 1 UNION ALL
 		    SELECT c.n FROM payonce.run_call c
 		     WHERE c.job_id = p_job AND c.print = v_print) s(n)
@@ -317,7 +324,7 @@ BEGIN
 			IF EXISTS (SELECT FROM payonce.generation_task t WHERE t.dedupe_key = v_key
 				AND payonce.call_outcome('run', t) <> 'void')
 			    OR EXISTS (SELECT FROM payonce.run_upload u WHERE u.key = v_key) THEN
-				RETURN v_alias;
+				RETURN right(v_alias, 64);
 			END IF;
 		END LOOP;
 	END LOOP;

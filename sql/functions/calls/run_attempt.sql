@@ -20,6 +20,18 @@ BEGIN
 	RETURN a;
 END $$;
 
+-- Whether a `payonce run` is using this job.  If it were deleted, the program would
+-- continue without its limit and options.  An attempt whose end was never reported, as
+-- after a power cut, counts for a week.
+CREATE OR REPLACE FUNCTION payonce.run_is_active(p_job bigint) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.run_attempt a WHERE a.job_id = p_job AND a.is_open
+	    AND a.killed_at IS NULL AND a.began_at > now() - interval '7 days');
+END $$;
+
 -- The salt of an address that the run knows, or NULL.  As in prefix.c, a base URL
 -- below another is the same account.
 CREATE OR REPLACE FUNCTION payonce.run_salt(p_job bigint, p_account text,
@@ -273,6 +285,7 @@ BEGIN
 	    ON CONFLICT DO NOTHING;
 	UPDATE payonce.run_attempt a
 	   SET new_address = coalesce(o->>'new_address', a.new_address),
+	       is_open = a.is_open OR o ? 'begin',
 	       serves_all = a.serves_all OR o ? 'paths',
 	       replay = coalesce(o->>'replay', a.replay),
 	       prices = coalesce((SELECT jsonb_object_agg(split_part(p, '=', 1),

@@ -118,7 +118,8 @@ EXCEPTION WHEN OTHERS THEN
 	message := SQLERRM;
 END $$;
 
--- The files that the run's results have at a URL.  It indexes them for run_file_of().
+-- The files that the run's results have at a URL.  It indexes them for run_file_of(),
+-- each under the digests of its URL and of its bytes.
 CREATE OR REPLACE FUNCTION payonce.run_list_saved(p_job bigint)
 RETURNS TABLE (digest text, url text, path text) LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -126,22 +127,27 @@ AS $$
 BEGIN
 	-- A URL that several results share may have had other content each time.
 	RETURN QUERY
-	WITH saved AS (SELECT f->>'url' AS address, min(f->>'path') AS file, min(t.id) AS id
+	WITH saved AS (SELECT f->>'url' AS address, min(f->>'path') AS file, min(t.id) AS id,
+		    decode(min(substring(f->>'sha256' FROM '^[0-9a-f]{64}$')), 'hex') AS bytes
 		  FROM payonce.generation_task t, jsonb_path_query(t.result, '$.artifacts[*]') f
 		 WHERE t.job_id = p_job AND t.status = 'SUCCEEDED'
 		   AND f->>'url' ~ '^https?://[^\n\r]+$' AND f->>'path' IS NOT NULL
 		 GROUP BY 1 HAVING count(DISTINCT t.id) = 1),
-	indexed AS (INSERT INTO payonce.run_file (job_id, url, task_id)
-		SELECT p_job, payonce.url_digest(s.address), s.id FROM saved s ORDER BY 2
-		    ON CONFLICT DO NOTHING)
+	indexed AS (INSERT INTO payonce.run_file AS r (job_id, url, task_id)
+		SELECT p_job, d, min(s.id)
+		  FROM saved s, unnest(ARRAY[payonce.url_digest(s.address), s.bytes]) d
+		 WHERE d IS NOT NULL GROUP BY 2 ORDER BY 2
+		    ON CONFLICT ON CONSTRAINT run_file_pkey DO UPDATE SET task_id = excluded.task_id
+		 WHERE r.task_id IS DISTINCT FROM excluded.task_id)
 	SELECT encode(payonce.url_digest(s.address), 'hex'), s.address, s.file FROM saved s;
 END $$;
 
--- What the run knows of the URL with this digest.  content identifies the bytes of an
--- upload.  The others describe a result's file; the last three are as in call_answers().
+-- What the run knows of the URL, or the result's bytes, with this digest.  content
+-- identifies the bytes of an upload.  The others describe a result's file: address is its
+-- URL as a JSON string, and the last three are as in call_answers().
 CREATE OR REPLACE FUNCTION payonce.run_file_of(p_client text, p_name text, p_url bytea,
-    OUT content text, OUT path text, OUT type text, OUT kind text, OUT files text,
-    OUT age_s int)
+    OUT content text, OUT address text, OUT path text, OUT type text, OUT kind text,
+    OUT files text, OUT age_s int)
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
@@ -154,8 +160,10 @@ BEGIN
 	 WHERE j.dedupe_key = v_run AND u.url = p_url;
 	content := (SELECT string_agg(p.key || ':' || p.value, ',' ORDER BY p.key COLLATE "C")
 	    FROM jsonb_each_text(f.parts) p);
-	SELECT a->>'path', a->>'type', t.kind, jsonb_build_array(a)::text,
-	    extract(epoch FROM now() - t.finished_at)::int INTO path, type, kind, files, age_s
+	SELECT (a->'url')::text, a->>'path', a->>'type', t.kind, jsonb_build_array(a)::text,
+	    extract(epoch FROM now() - t.finished_at)::int
+	  INTO address, path, type, kind, files, age_s
 	  FROM payonce.generation_task t, jsonb_path_query(t.result, '$.artifacts[*]') a
-	 WHERE t.id = f.task_id AND payonce.url_digest(a->>'url') = p_url;
+	 WHERE t.id = f.task_id
+	   AND (payonce.url_digest(a->>'url') = p_url OR a->>'sha256' = encode(p_url, 'hex'));
 END $$;

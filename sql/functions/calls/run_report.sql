@@ -424,9 +424,10 @@ BEGIN
 		    'repeated', payonce.run_repeated(v_job, v_run, p_attempt),
 		    'miss', (SELECT a.miss FROM payonce.run_attempt a
 			WHERE a.attempt = p_attempt AND a.job_id = v_job));
-		-- It quotes prompts, which a purge would not find here.
-		UPDATE payonce.run_attempt a SET miss = NULL
-		 WHERE a.attempt = p_attempt AND a.job_id = v_job AND a.miss IS NOT NULL;
+		-- The miss quotes prompts, which a purge would not find here.
+		UPDATE payonce.run_attempt a SET miss = NULL, is_open = false
+		 WHERE a.attempt = p_attempt AND a.job_id = v_job
+		   AND (a.is_open OR a.miss IS NOT NULL);
 	END IF;
 EXCEPTION WHEN OTHERS THEN
 	state := SQLSTATE;
