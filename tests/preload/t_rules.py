@@ -3,6 +3,7 @@
 
 import json
 import random
+import re
 import shlex
 import unittest
 
@@ -70,6 +71,11 @@ class Case(testcase.TestCase):
         self.assertEqual([row[1] for row in rows], statuses, out)
         return rows
 
+    def paste_twice(self, **variables):
+        command = re.findall(r"(?m)^    (.* run .*)$", self.err)[-1]
+        for expected in (0, 1), (1, 0):
+            self.assertEqual(counts(finish(studio.start("sh", "-c", command, **variables))[1]), expected)
+
     def send(self, libraries, *requests, status=200, **options):
         return self.expect(self.shell(script(libraries, *requests), **options), [status] * len(libraries) * len(requests))
 
@@ -131,10 +137,10 @@ class Shared(Case):
         self.send(TWO, request, more=["--json"], FAL_KEY=None)
         report = json.loads(self.err.splitlines()[-1])
         self.assertEqual((report["direct"], report["direct_by_vendor"], report["bought"]), (2, {"fal": 2}, 0))
-        (studio.dir / "keys.env").write_text(f"FAL_KEY={KEYS['FAL_KEY']}\n")
-        for expected in (0, 1), (1, 0):
-            self.send(["fetch"], request, more=["--env-file", "keys.env"], FAL_KEY=None)
-            self.assertEqual(counts(self.err), expected)
+        (studio.dir / ".env").write_text(f"FAL_KEY={KEYS['FAL_KEY']}\n")
+        self.addCleanup((studio.dir / ".env").unlink)
+        self.send(["fetch"], request, FAL_KEY=None)
+        self.paste_twice(FAL_KEY=None)
 
     def test_a_limit_admits_calls_without_a_price(self):
         requests = draw("unpriced", model="someone/new-model"), sound("unpriced")
@@ -325,6 +331,12 @@ class Alone(Case):
             {("openrouter.ai/api/v1/chat/completions", KEYS["OPENROUTER_API_KEY"])}, set(),
             {("api.openai.com/v1/chat/completions", "second-key")}])
         self.assertRegex(self.err, "4 bought.*2 sent directly; 4 refused")
+
+    def test_the_advice_for_a_misplaced_key(self):
+        keys = dict.fromkeys(KEYS) | {"OPENAI_API_KEY": "second-key"}
+        self.send(["urllib"], chat("moved", "openrouter.ai/api/v1"), status=401, **keys)
+        self.paste_twice(**keys)
+        self.assertEqual(arrivals("moved"), [("openrouter.ai/api/v1/chat/completions", "second-key")])
 
     def test_an_estimate_counts_behind_a_proxy(self):
         self.addCleanup(proxy.seen.clear)
