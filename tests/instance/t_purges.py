@@ -8,9 +8,8 @@ from projects import BACKGROUND, Projects
 
 UPLOAD = """api() { curl -sSf -H "Authorization: Bearer $OPENAI_API_KEY" "$@"; }
 id=$(echo text | api "$OPENAI_BASE_URL/files" -F purpose=user_data -F file=@- | grep -o 'file[0-9][0-9]*' | head -1)
-set -- 'tag1", "'$id; %s
-api -X DELETE "$OPENAI_BASE_URL/files/$id"
-""" % ASK
+"""
+USE_AND_DELETE = f"""set -- 'tag1", "'$id; {ASK}; api -X DELETE "$OPENAI_BASE_URL/files/$id" """
 TABLES = ("generation_task", "stopped_job", "task_exception", "batch_task", "run_address", "run_call", "run_upload",
           "run_mention", "call_object", "budget")
 
@@ -60,11 +59,12 @@ class Purges(Projects):
 
     def test_an_old_upload_of_a_run_with_younger_calls(self):
         self.h.hold()
+        self.h.run("upload", "sh", "-c", UPLOAD + ASK, "sh", "tag2")
+        self.age("false")
+        self.purge()
         for expected in (0, 1), (1, 0):
-            self.assertEqual(counts(self.h.run("upload", "sh", "-c", UPLOAD)), expected)
+            self.assertEqual(counts(self.h.run("upload", "sh", "-c", UPLOAD + USE_AND_DELETE)), expected)
             self.till.files[self.h.sql("SELECT object FROM payonce.run_upload")] = "not deleted yet"
-            self.age("false")
-            self.purge()
 
     def test_stopped_work_is_kept_until_it_is_continued_or_canceled(self):
         h, tags = self.h, ["tag1 held", "tag2"]
