@@ -13,6 +13,8 @@
 #include "gateway/gateway.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/text.h"
+#include "provider/identity.h"
 #include "provider/pricing.h"
 #include "provider/unlisted.h"
 
@@ -360,6 +362,48 @@ keep_one_reading(const struct route_query *q, struct candidate *all,
 	return n;
 }
 
+/* ---- bare paths that an upgrade gives to a second account ---------------- */
+
+/*
+ * Since 0.7 Gemini also has /v1, and a private instance has Together's chat.
+ * Existing clients send those paths to another account, so these two get them
+ * only by a model or a header of their own.
+ */
+static bool
+yields(const struct gateway *g, const struct candidate *c)
+{
+	const struct route	*r = &c->route;
+	const char		*base = provider_base(r->provider);
+
+	if (r->is_prefixed || r->pass != NULL || c->rank > 0 ||
+	    c->sign >= SIGN_KEY_HEADER)
+		return false;
+	if (text_is_same(r->kind->provider, "together_text"))
+		return g->conf->gateway.owner != NULL;
+	base += url_origin_len(base);
+	return provider_is_version(r->provider, r->bare + 1,
+	    strcspn(r->bare + 1, "/?")) &&
+	    strncmp(r->bare, base, strlen(base)) != 0;
+}
+
+/* Removes the candidates that yield, unless all do; returns the new count. */
+static size_t
+keep_established(const struct gateway *g, struct candidate *all, size_t count)
+{
+	size_t	 i = 0, n = 0;
+
+	while (i < count && yields(g, &all[i]))
+		i++;
+	if (i == count)
+		return count;
+	for (i = 0; i < count; i++)
+		if (yields(g, &all[i]))
+			route_done(&all[i].route);
+		else
+			all[n++] = all[i];
+	return n;
+}
+
 /* ---- the choice ---------------------------------------------------------- */
 
 static enum route_result
@@ -401,7 +445,8 @@ route_find(const struct gateway *g, const struct route_query *q,
 		c++;
 	}
 	if (all != NULL)
-		c = all + keep_one_reading(q, all, (size_t)(c - all));
+		c = all + keep_one_reading(q, all,
+		    keep_established(g, all, (size_t)(c - all)));
 	for (struct candidate *one = all; one != c; one++)
 		if (best == NULL || is_better(one, best))
 			best = one;

@@ -39,6 +39,7 @@ KINDS = {
     "lpu": account("lpu", "groq", "/x_gpt/v1").replace("key = lpu", "key = groq"),
     "azure": account("azure_openai", "azure_openai_chat", "/x_gpt").replace(
         "hosts = {} ", "hosts = {}  gateway { free = {'GET /v1/models', 'POST /v1/files'} } ", 1),
+    "gemini": account("gemini", "gemini", "/v1beta"),
     "pred": account("pred", "replicate", "/api/v1"),
     "queue": account("queue", "fal", ""),
 }
@@ -64,6 +65,14 @@ class Routing(TestCase):
         [request] = seen
         key = re.search(r"key-of-(\w+)|mine", str(request.headers))
         return f"{key[1] or key[0]} {request.path}"
+
+    def test_another_version_leaves_a_bare_path_to_its_account(self):
+        self.start("gemini", "home")
+        for path in "/v1/models", "/v1/models/m":
+            self.assertEqual(self.reached(path), f"home {path}")
+            self.assertEqual(self.reached(path, None, {"x-goog-api-key": "a"}), f"gemini {path}")
+            self.assertEqual(self.reached(f"/gemini{path}"), f"gemini {path}")
+        self.assertRegex(self.reached("/v1/models/m:countTokens", {}), "^gemini ")
 
     def test_prefix_or_request_chooses_the_account(self):
         cases = [
