@@ -1,11 +1,12 @@
-"""What release 0.5 has sent at half price is collected after the upgrade of its database."""
+"""What the given release has sent at half price is collected after the upgrade of its database."""
 import pathlib
 import subprocess
 import sys
 
 from half_rig import PNG, SOURCES, Site, processes
 
-built = subprocess.run([SOURCES / "tests/upgrade/build-release", "bb18dbcb"],
+release = sys.argv[1]
+built = subprocess.run([SOURCES / "tests/upgrade/build-release", release],
                        stdout=subprocess.PIPE, text=True, check=False)
 if built.returncode != 0:
     sys.exit(built.returncode)
@@ -21,9 +22,9 @@ def batch(kind, *options, check=True):
 try:
     site.build = old
     site.open(old.parent)
-    # That release pays for a large picture, and parks its row.
+    # Release 0.5 pays for a large picture, and parks its row.
     site.picture, sheets["responses"] = PNG * 70, ["large-picture"]
-    assert batch("responses", check=False)[0] == 1
+    assert batch("responses", check=False)[0] == (1 if release == "bb18dbcb" else 0)
     vendor.is_held = True
     vendor.plans.append("expire")
     for name in "chat", "claude", "gemini":
