@@ -3,12 +3,17 @@
 
 usage: t_manuals.py [NAME...]
 
-Every code block must belong to a function of manuals/examples.py, runs.py or service.py, or be
-listed in manuals/not_run.py with a reason.  After a release, add it to manuals/released.py.
+Every code block must belong to a function of manuals/examples.py, own_keys.py, runs.py or service.py,
+or be listed in manuals/not_run.py with a reason.  After a release, add it to manuals/released.py.
+
+The examples of the last release also run under its own programs.  Each difference in their effects
+must be listed in manuals/effects.py, and named in doc/UPGRADING.md.
 """
 
+import contextlib
 import os
 import pathlib
+import subprocess
 import sys
 import time
 import traceback
@@ -17,7 +22,7 @@ import unittest
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 from harness import postgres
-from manuals import released, runs, service  # noqa: F401
+from manuals import effects, own_keys, released, runs, service  # noqa: F401
 from manuals.examples import EXAMPLES
 from manuals.machine import Machine
 from manuals.not_run import NOT_RUN
@@ -40,16 +45,18 @@ def variants(pattern):
 def passes(machine, function, texts):
     """None if a program that the example needs is missing."""
     began = time.monotonic()
+    name = function.__name__ + f" under {released.RELEASES[-1]}" * (machine.sources != released.TOP)
     try:
         machine.begin()
         function(machine, *texts)
-        print(f"ok: {function.__name__} ({time.monotonic() - began:.1f} s)", flush=True)
+        machine.note_effects()
+        print(f"ok: {name} ({time.monotonic() - began:.1f} s)", flush=True)
         return True
     except unittest.SkipTest as reason:
         print(f"SKIP: {function.__name__}: {reason}")
         return None
     except Exception:
-        print("FAIL:", function.__name__, *released.examples().get(texts[0], []))
+        print("FAIL:", name, *(page for text in texts[:1] for page in released.examples().get(text, [])))
         traceback.print_exc(file=sys.stdout)
         print(*((t["id"], t["status"], t["detail"]) for t in machine.tasks()), sep="\n")
         if (machine.dir / "log").exists():
@@ -59,6 +66,21 @@ def passes(machine, function, texts):
         machine.end()
 
 
+def check(new, old, function, patterns):
+    """Yields the result of each run.  Where releases differ in wording, each variant runs at least once."""
+    groups, compared = [variants(pattern) for pattern in patterns], set()
+    for n in range(max(map(len, groups), default=1)):
+        texts = [group[n % len(group)] for group in groups]
+        result = passes(new, function, texts)
+        if result and (not texts or any(map(released.of_last_release, set(texts) - compared))):
+            compared.update(texts)
+            result = passes(old, function, texts)
+            if result and (lines := effects.unnamed(old.effects, new.effects)):
+                print(f"FAIL: {function.__name__} differs between the releases:", *lines, sep="\n")
+                result = False
+        yield result
+
+
 def main(names):
     if not released.is_available() or not postgres.find_programs():
         print("SKIP: needs PostgreSQL and a git clone with the released commits")
@@ -66,16 +88,14 @@ def main(names):
     os.umask(0o022)
     failures, results = uncovered(), []
     print(*(f"FAIL: {failure}" for failure in failures), sep="\n")
-    machine = Machine(os.getcwd())
-    try:
-        machine.create()
+    build = pathlib.Path(subprocess.check_output(
+        [released.TOP / "tests/upgrade/build-release", released.RELEASES[-1]], text=True).strip())
+    with contextlib.closing(Machine(os.getcwd())) as new, contextlib.closing(Machine(build, build.parent)) as old:
+        new.create()
+        old.create()
         for function, patterns in EXAMPLES:
-            groups = [variants(pattern) for pattern in patterns]
-            # Where releases differ in wording, each variant runs at least once.
-            for n in range(max(map(len, groups)) * (not names or function.__name__ in names)):
-                results.append(passes(machine, function, [g[n % len(g)] for g in groups]))
-    finally:
-        machine.close()
+            if not names or function.__name__ in names:
+                results += check(new, old, function, patterns)
     print(len(failures) + results.count(False), "failed")
     return 1 if failures or False in results else 77 if None in results else 0
 

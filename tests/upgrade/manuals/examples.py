@@ -168,8 +168,9 @@ def batch_with_photos(m, command, sheet):
     same([len(task["attachments"]) for task in m.tasks()], [1, 1])
 
 
-@example("^payonce batch .*--real-money", r"\Aname,prompt,image_url")
+@example("^payonce batch fal .*--real-money", r"\Aname,prompt,image_url")
 def batch_without_a_service(m, command, sheet):
+    command = command.rpartition("\n\n")[2]
     write_sheet(m, sheet)
     m.write("loopback.conf", f"""provider fal {{
         base = "http://{m.mock}/fal"  key_hosts = {{"{m.mock}"}}  hosts = {{"{m.mock}"}}
@@ -210,7 +211,27 @@ def first_batch_of_texts(m, text, settings):
     same((last["service_tier"], last["reasoning"], last["model"]), ("flex", {"effort": "low"}, "gpt-4o-mini"))
 
 
-@example("tickets.csv --out.*--half-price")
+@example(r"\Apayonce batch chat .*--limit 5")
+def trial_of_a_batch(m, text):
+    m.start('kind chat { provider = openai_chat  model = "gpt-4o" }')
+    m.write("tickets.csv", "ticket\n" + "".join(f"Case {n}\n" for n in range(7)))
+    m.write("triage.txt", "Classify: {{ticket}}")
+    for command, bought in (text, 5), (text.replace("--limit 5", ""), 7):
+        m.at_terminal(command, "yes")
+        same(len(m.vendors.requests("/chat/completions")), bought)
+
+
+@example(r"\Apsql .*vendor_batch_status")
+def open_vendor_batches(m, text):
+    m.vendors.batches.is_held = True
+    m.start('kind chat { provider = openai_chat  model = "gpt-4o"  half_price = yes }\n'
+            "provider openai_chat { batch { interval = 0.1  gather = 1 } }")
+    m.enqueue("chat", CHAT)
+    m.task(2, "SUBMITTED")
+    has(m.sh(f"DATABASE_URL=payonce\n{text}"), r"^ +2 \| chat.*\| SUBMITTED \|.*\| +1 \|")
+
+
+@example(r"\Apayonce batch .*--half-price")
 def batch_at_half_price(m, text):
     m.start('kind chat { provider = openai_chat  model = "gpt-4o" }\n'
             "provider openai_chat { batch { interval = 0.1  gather = 1 } }")
@@ -331,6 +352,7 @@ def client_rights(m, text):
         same(response[0], status)
     has(response[2].decode(), "https://ai.example.com/payonce/v1/tasks/1")
     same([task["customer"] for task in m.tasks()], ["acme"])
+    m.task(1)
 
 
 @example(r"\Aapi=")
@@ -348,6 +370,7 @@ def callbacks(m, text):
     same(len(m.db.rows("SELECT FROM payonce.callback")), 1)
     order = m.get("/payonce/v1/tasks", {"kind": "image", "input": {}}, {"Idempotency-Key": "a"})
     has(order[2].decode(), "https://ai.example/payonce/v1/tasks/2")
+    m.task(2)
 
 
 # --- events ------------------------------------------------------------------------------------
@@ -565,6 +588,19 @@ def resolve_by_filter(m, text):
     same((m.task(1, "OUTCOME_UNKNOWN")["attempt"], len(m.charges())), (before["attempt"], 1))
 
 
+@example(r"\Apayonce resolve .*--if-absent")
+def requeue_if_absent(m, text):
+    """The vendor has billed the request, and does not list it yet."""
+    m.start()
+    m.park()
+    m.db.execute("UPDATE payonce.generation_task SET send_until = now()")
+    m.sh("payonce hold image --note test")
+    for option in "--dry-run", "--yes":
+        same(m.task(1, "OUTCOME_UNKNOWN")["attempt"], 1)
+        status = m.sh(f"{text.strip().replace('--dry-run', option)} && echo 0 || echo $?").split()[-1]
+        m.effects.append(f"--if-absent {option}: exit {status}, {m.tasks()[0]['status']}")
+
+
 @example(r"\Apayonce (hold|release)")
 def hold_and_release(m, text):
     m.start()
@@ -689,7 +725,7 @@ def managed_server(m, *texts):
         m.sh(dump + drop)
         has((m.dir / "pay.sql").read_text(), '"a": "fox"')
         # These pages do not know the decider's role, which has no privilege left.
-        admin.execute("DROP ROLE payonce_decider")
+        admin.execute("DROP ROLE IF EXISTS payonce_decider")
         same(admin.rows("SELECT FROM pg_roles WHERE rolname LIKE 'payonce%'"), [])
     finally:
         cluster.close()

@@ -1,4 +1,4 @@
-"""An installation of the current build on which the manuals' examples run as they are printed."""
+"""An installation of one build on which the manuals' examples run as they are printed."""
 
 import contextlib
 import getpass
@@ -32,8 +32,8 @@ USER = processes.USER.pw_name if processes.USER else getpass.getuser()
 class Machine:
     """PostgreSQL and the vendors last; begin() gives each example a new database and disk."""
 
-    def __init__(self, build):
-        self.build = pathlib.Path(build)
+    def __init__(self, build, sources=released.TOP):
+        self.build, self.sources = pathlib.Path(build), sources
         self.top = pathlib.Path(tempfile.mkdtemp(prefix="payonce-manuals.",
                                                  dir=installation.scratch()))
         processes.give(testcase.watch(self.top)).chmod(0o755)
@@ -55,7 +55,7 @@ class Machine:
         for name in "providers", "examples":
             (self.top / name).mkdir()
         for name in PROVIDERS:
-            text = (released.TOP / f"etc/providers.d/{name}.conf").read_text()
+            text = (self.sources / f"etc/providers.d/{name}.conf").read_text()
             # The mock's unit costs 1.
             text = text.replace("list  = fal", 'list = fal  price = "1"')
             (self.top / f"providers/{name}.conf").write_text(self.to_loopback(text))
@@ -106,6 +106,17 @@ class Machine:
         self.store.objects.clear()
         self.configure()
         self.charged_before = len(self.ledger())
+        self.effects = []
+
+    def note_effects(self):
+        """What the example has bought at the mock, and which tasks and files it has left."""
+        self.effects += [f"buys {row['model']} for {row['charged']}" for row in self.charges()]
+        tasks = [task for task in self.tasks() if task["provider"]]
+        self.effects += [f"{'erases' if task['purged_at'] else 'keeps'} a task of {task['kind']}" for task in tasks]
+        for path in self.dir.iterdir():
+            if path.name not in ("state", "run", "box", "build", "place") and path.name[0] != ".":
+                files = path.glob("[!.]*") if (path / "results.csv").exists() else [path]
+                self.effects += [f"writes {file.relative_to(self.dir)}" for file in files]
 
     def end(self):
         processes.kill_family({process.pid for process in self.running})

@@ -8,6 +8,7 @@ NOT_RUN = {
     ],
     "output for people, whose layout is no interface": [
         "PAYONCE SAYS", "^KIND    ATTEMPTS", r"\Apayonce: calls were bought while",
+        r"\Athis start: ", r"\A3 rows are parked", r"\Atext    tickets",
     ],
     "a synopsis with placeholders; interface.txt pins the signatures": [r'^\.BI "SELECT'],
     "it builds, tests or benchmarks a checkout, as CI does": [

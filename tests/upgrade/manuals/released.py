@@ -6,7 +6,7 @@ import re
 import subprocess
 import textwrap
 
-RELEASES = "6937d36", "f4d989e", "b7da2d4", "ba82f125", "bb18dbcb"
+RELEASES = "6937d36", "f4d989e", "b7da2d4", "ba82f125", "bb18dbcb", "a806b6b2"
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MARKDOWN = re.compile(r"(?ms)^ *```[^\n]*\n(.*?)^ *```|(?<=\n\n)((?: {4}[^\n]*\n|\n(?= {4}))+)")
 ROFF = re.compile(r"(?ms)^\.(?:EX|nf)\n(.*?)^\.(?:EE|fi)")
@@ -48,6 +48,12 @@ def examples():
 
 def is_page(pattern):
     return pattern.partition(":")[0] in RELEASES
+
+
+def of_last_release(text):
+    """Whether it is a code block or the tutorial of that release."""
+    return (any(page.startswith(RELEASES[-1]) for page in examples().get(text, []))
+            or text == git("show", f"{RELEASES[-1]}:doc/TUTORIAL.md"))
 
 
 def matching(pattern):

@@ -108,8 +108,8 @@ def run_and_report(m, text, inspect, report):
     same(len(chats(m)), 50)
     found, wanted = json.loads((m.dir / "report.json").read_text()), json.loads(report)
     [account] = wanted.pop("accounts")
-    # 0.5's example also has refused and lost calls, which this run lacks.
-    for key in {"rebought", "refused", "causes", "at_risk"} & wanted.keys():
+    # Later examples also have refused, lost and failing calls, which this run lacks.
+    for key in {"rebought", "refused", "causes", "errors", "at_risk"} & wanted.keys():
         same(type(found[key]), type(wanted.pop(key)))
     same({key: found[key] for key in wanted}, wanted)
     assert any(other.items() >= account.items() for other in found["accounts"]), found
@@ -189,7 +189,7 @@ def run_with_fal(m, text):
 def run_without_a_service(m, first, second, verbs):
     export, command = first.replace("...", "made-up-key").splitlines()
     again, summary = second.removeprefix("$ ").splitlines()
-    with contextlib.closing(tutorial.home.Home()) as site:
+    with contextlib.closing(tutorial.home.Home(binaries=tutorial.home.programs(m.build, m.sources))) as site:
         m.vendors.is_flat = True
         site.environment |= {"OPENAI_BASE_URL": f"{m.vendors.url}/v1",
                              "ANTHROPIC_BASE_URL": m.vendors.url}
@@ -257,3 +257,14 @@ def second_tutorial(_, page):
         processes.directory(site.dir / "download")
         tutorial.offer_checkout(site)
         tutorial.follow(site, page, python, "./quickstart")
+
+
+@example("a806b6b2:doc/TUTORIAL.md")
+def third_tutorial(m, page):
+    python = sdk_python()
+    with tutorial.home.Home(binaries="/none") as site:
+        tutorial.Storyteller.employ(site)
+        processes.directory(site.dir / "download")
+        programs = tutorial.home.programs(m.build, m.sources)
+        site.write("download/quickstart", f"#!/bin/sh\nln -s {programs} build\n").chmod(0o755)
+        tutorial.follow(site, rounded(page) if m.sources == released.TOP else page, python, "./quickstart")

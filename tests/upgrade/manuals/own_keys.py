@@ -1,0 +1,216 @@
+"""Released commands with --real-money, each in an empty home.
+
+Beside the code blocks, these use the options that the same pages describe in their text.
+"""
+
+import json
+import re
+
+import xlsxwriter
+
+from .examples import example, has, same
+from .laptop import PROGRAM, Laptop, home
+
+LOST = 500, "server_error"
+ROWS = "payonce batch gpt-5.4-mini tickets.csv --out triaged --real-money --prompt '{{ticket}}' --yes --json"
+
+
+def run(options="", name="nightly-17"):
+    return f"payonce run {name} --real-money --json {options} -- python evaluate.py"
+
+
+def prompts(user, count):
+    user.write("prompts", "".join(f"tag{n} charged twice\n" for n in range(1, count + 1)))
+
+
+def tickets(user, *numbers):
+    user.write("tickets.csv", "name,ticket\n" + "".join(f"row{n},tag{n}\n" for n in numbers))
+
+
+def reports(user):
+    for verb in "list", "list --runs", "cost", "parked", "budget", "status":
+        user.do(f"payonce {verb} --json")
+
+
+@example(r"\Aexport OPENAI_API_KEY=sk-\.\.\.", r"\Apayonce run nightly-17 --real-money -- ", r"\Apayonce list --job")
+def first_run(m, readme, command, lists):
+    with Laptop(m) as user:
+        prompts(user, 2)
+        for text, buys in (readme.replace("...", "made-up-key"), 2), (command, 2), (command, 0):
+            user.do(text, buys)
+        *searches, export = lists.replace("chatcmpl-B9MHDbsl", "gen1002x").splitlines()
+        same([user.do(line).count("succeeded") for line in searches], [2, 4, 1])
+        has(user.do(f"{export}; cat calls.jsonl"), "about tag1", "about tag2")
+        user.do(run("--redo last"), 1)
+        user.do(run("--redo last"))
+        user.do(run("--no-replay"), 2)
+        prompts(user, 3)
+        user.do(run("--max-spend 0.001"), status=1)
+        user.do(run("--max-spend none"), 1)
+        reports(user)
+        user.do("payonce purge --task 3 --json", status=1)
+        user.do("payonce purge --task 3 --json --state ~/.local/state/payonce/runs")
+        user.do(run(), status=1)
+        user.do("payonce purge --job nightly-17 --json")
+        user.do(run(), 3)
+
+
+@example(r"\Apayonce run .*--rebuy-expected", r"\Apayonce rebuy$")
+def lost_calls(m, expected, decisions):
+    show, yes, no = decisions.splitlines()
+    with Laptop(m) as user:
+        for n in 1, 2, 3:
+            user.till.errors[f"tag{n}"].append(LOST)
+        prompts(user, 1)
+        user.do(expected, 2)
+        user.do(f"{show} && {yes} && {show} --json")
+        prompts(user, 2)
+        user.do(run(), 2)
+        user.do(no)
+        prompts(user, 3)
+        user.do(run(), 1, status=1)
+        reports(user)
+        user.do("payonce run nightly-17 --real-money --strict -- sh -c 'python evaluate.py; true'", status=75)
+        user.do(run("--retry-parked --yes"), 1)
+
+
+@example(r"\Atar -xf cache")
+def cached_state(m, text):
+    with Laptop(m) as user:
+        user.write("evals.py", PROGRAM)
+        for count, key, buys, status in (1, home.KEY, 1, 0), (1, None, 0, 0), (2, None, 0, 1), (2, home.KEY, 1, 0):
+            prompts(user, count)
+            user.do(f"mkdir -p cache; rm -rf state\n{text}", buys, status, OPENAI_API_KEY=key)
+
+
+@example(r"\Apayonce batch gpt.*xlsx")
+def first_workbook(m, text):
+    with Laptop(m) as user:
+        with xlsxwriter.Workbook(user.dir / "tickets.xlsx") as book:
+            book.add_worksheet().write_column(0, 0, ["ticket", "tag1", "tag2 Köln"])
+        user.do("payonce rebuy no")
+        user.do(text, status=1, answers="no")
+        user.do(text, 2, answers="yes")
+        user.do(text)
+        has((user.dir / "triaged/answers.csv").read_text(), "^tag2 Köln,tech")
+
+
+@example(r"\Apayonce models gpt", r"\Apayonce cost +#")
+def batch_of_a_model(m, text, costs):
+    """batch_without_a_service() runs the rest of the first block."""
+    models, command = text.splitlines()[:2]
+    with Laptop(m) as user:
+        has(user.do(models), "gpt-5.4-mini")
+        user.write(".env", "".join(f"{name}={user.environment.pop(name)}\n"
+                                   for name in ("OPENAI_API_KEY", "OPENAI_BASE_URL")))
+        tickets(user, 1, 2, 3)
+        command += " --json --yes"
+        for options, buys in ("--dry-run", 0), ("--limit 1", 1), ("", 2), ("--redo row2", 1), ("--redo row2", 0):
+            user.do(f"{command} {options}", buys)
+        tickets(user, 3, 1, 4)
+        user.do(f"{command} --max-spend 0.001", status=1)
+        reports(user)
+        user.do(f"{command} --max-spend none", 1)
+        user.do(f"rm -r triaged; {command}")
+        for line in costs.splitlines():
+            has(user.do(line), r" 5 +\$0\.026")
+        user.do("payonce cost --kind openai_chat --json")
+
+
+@example(r"\Aecho 'budget daily")
+def shared_budget(m, text):
+    with Laptop(m) as user:
+        user.do(text)
+        prompts(user, 1)
+        tickets(user, 2)
+        user.do(run(), 1)
+        user.do(ROWS, 1)
+        has(user.do("payonce budget"), r"^daily .*\$0\.006")
+        user.do(text.replace("10", "0.006"))
+        user.do(run(name="other"), status=1)
+        user.do(run("--settings /dev/null", "other"), 1)
+
+
+@example()
+def pictures_and_purges(m):
+    command = "payonce batch gpt-image-2 shop.csv --out pictures --real-money --customer acme --yes --json"
+    purge = "payonce purge --state ~/.local/state/payonce/runs --json"
+    with Laptop(m) as user:
+        for prompt, buys in ("tag2", 2), ("tag3", 1):
+            user.write("shop.csv", f"name,prompt\nfox,tag1\nowl,{prompt}\n")
+            user.do(command, buys)
+        user.do(f"{purge} --older-than 90d")
+        user.do(f"{purge} --customer acme", status=1)
+        user.do(f"{purge} --customer acme --batches --dry-run")
+        user.do(f"{purge} --customer acme --batches")
+        user.do(command)
+        user.do(f"{command} --redo fox", 1)
+
+
+@example()
+def rows_at_half_price(m):
+    with Laptop(m) as user:
+        user.write("quick.conf", "provider openai_chat { batch { interval = 0.1  gather = 1 } }")
+        tickets(user, 1, 2)
+        user.do(f"{ROWS} --half-price --settings quick.conf", 2)
+        user.do(ROWS)
+
+
+@example()
+def failed_and_parked_rows(m):
+    command = ROWS.replace("gpt-5.4-mini", "openai_image").replace("--prompt '{{ticket}}'", "")
+    with Laptop(m) as user:
+        user.write("tickets.csv", "name,prompt\nfox,tag1\nowl,tag2\n")
+        user.till.errors.update(tag1=[LOST], tag2=[(400, "invalid_request_error")])
+        for options, buys, status in ("", 2, 1), ("", 0, 1), ("--retry", 1, 1), ("--retry-parked", 1, 0):
+            user.do(f"{command} {options}", buys, status)
+
+
+@example()
+def server_and_account(m):
+    with Laptop(m) as user:
+        tickets(user, 1)
+        user.do(f"OPENAI_PROJECT_ID=proj_1 {ROWS}", 1)
+        user.do("payonce hold openai_chat --state triaged --note test --json")
+        user.do(f"OPENAI_BASE_URL=${{OPENAI_BASE_URL%/v1}}/moved {ROWS}", status=None)
+
+
+@example()
+def unlisted_paths(m):
+    with Laptop(m) as user:
+        user.write("post", 'curl -fsS -o /dev/null -H "Authorization: Bearer $OPENAI_API_KEY" '
+                   """--json '{"model": "m1"}' "$OPENAI_BASE_URL/$1" """)
+        for options, path, buys, status in [
+            ("", "fine_tuning/jobs", 1, 0), ("", "fine_tuning/jobs", 0, 0),
+            ("", "tokens", 1, 0), ("", "tokens", None, 0), ("--pass /v1/decisions", "decisions", 1, 0),
+            ("--max-spend 30", "decisions", 0, 22), ("--price /v1/decisions=25", "decisions", 1, 0),
+        ]:
+            user.do(f"payonce run paths --real-money --json {options} -- sh post {path}", buys, status)
+
+
+@example()
+def bare_paths(m):
+    """Since 0.7, Gemini and Together have paths below /v1 that only OpenAI had."""
+    with Laptop(m) as user:
+        user.environment |= {"GEMINI_API_KEY": "made-up-gemini", "GOOGLE_GEMINI_BASE_URL": user.till.url,
+                             "TOGETHER_API_KEY": "made-up-together"}
+        user.write("loopback.conf", "".join(
+            f"provider {path.stem} {{ base = '{user.till.url}{'/v1' * (path.stem != 'together')}' }}\n"
+            for path in m.sources.glob("etc/providers.d/together*.conf")))
+        user.write("calls", """call() { curl -sS -w '\\n' -H "Authorization: Bearer $PAYONCE_KEY" "$@"; }
+            url=${PAYONCE_RUN_URL%/run/*}/v1
+            call $url/models $url/models/m1
+            call $url/chat/completions --json '{"model": "gpt-4o-mini", "messages": []}'""")
+        output = user.do("payonce run bare --real-money --settings loopback.conf -- sh calls", 1)
+        same([json.loads(line).get("status") for line in re.findall(r"(?m)^\{.*", output)],
+             ["/v1/models", "/v1/models/m1", None])
+        same(user.till.keys, {home.KEY})
+
+
+@example()
+def before_the_first_purchase(m):
+    with Laptop(m) as user:
+        for words in ("", "help", "list", "cost", "status", "parked", "budget", "budget --json", "doctor",
+                      "purge --job a", "run", "run a", "run -- true", "run a -- true", "batch gpt-5.4-mini a.csv",
+                      "batch gpt-realtime a.csv --out a --real-money", "budget --limit 10"):
+            user.do(f"payonce {words}", status=None)
