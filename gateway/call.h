@@ -143,6 +143,8 @@ void	roster_closes(struct gateway *);
 void	roster_objects(struct gateway *);
 void	roster_resends(struct gateway *);
 void	roster_polls(struct gateway *);
+/* Initializes ret with an SQL array of the calls that have been answered. */
+void	roster_list_answered(struct gateway *, struct buf *ret);
 
 /* lane.c */
 

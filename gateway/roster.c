@@ -46,6 +46,18 @@ is_undelivered(const struct call *c)
 	return c->caller.state == CALLER_UNDELIVERED;
 }
 
+static bool
+is_answered(const struct call *c)
+{
+	return !caller_is_open(&c->caller) && !is_undelivered(c);
+}
+
+void
+roster_list_answered(struct gateway *g, struct buf *ret)
+{
+	(void)list_ids(g, is_answered, ret);
+}
+
 /* A poll whose reply is outstanding or lost may have detached such a call. */
 static bool
 is_withdrawn(const struct call *c)

@@ -130,8 +130,7 @@ on_resolved(void *arg, const PGresult *res)
 {
 	struct call	*c = arg;
 
-	call_move(c, CALL_ADMIT);
-	if (res == NULL || !caller_is_open(&c->caller))
+	if (!saved_is_known(c, res))
 		return;
 	if (identify(c, res, false) != 0 || identify(c, res, true) != 0)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
@@ -144,10 +143,9 @@ on_resolved(void *arg, const PGresult *res)
 void
 content_resolve(struct call *c)
 {
-	call_send(c, "SELECT * FROM json_array_elements_text($3) WITH "
+	saved_look_up(c, "SELECT * FROM json_array_elements_text($3) WITH "
 	    "ORDINALITY u(url, n), payonce.run_file_of($1, $2, CASE WHEN "
 	    "u.url LIKE 'http%' THEN sha256(convert_to(u.url, 'UTF8')) ELSE "
-	    "decode(u.url, 'hex') END) ORDER BY u.n", 3,
-	    (const char *[]){ c->client, c->run.name, c->preloaded.urls }, NULL,
+	    "decode(u.url, 'hex') END, $4) ORDER BY u.n", c->preloaded.urls,
 	    on_resolved);
 }

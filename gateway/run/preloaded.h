@@ -50,6 +50,11 @@ void	 content_resolve(struct call *);
 /* saved.c */
 
 void	 saved_send(struct call *);
+/* Sends a query whose parameters are those of payonce.run_file_of(). */
+void	 saved_look_up(struct call *, const char *sql, const char *urls,
+	    void (*handler)(void *, const PGresult *));
+/* For its handler.  If this is false, an open call repeats the query. */
+bool	 saved_is_known(struct call *, const PGresult *);
 /* Puts the file of an old result into the envelope, in place of its URL. */
 void	 saved_inline(struct call *, struct jtext url, const PGresult *,
 	    int row);

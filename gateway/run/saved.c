@@ -11,15 +11,43 @@
 #include "gateway/call.h"
 #include "gateway/files.h"
 
+enum { RETRY_MS = 20, PATIENCE_MS = 5000 };
+
+/* A response that its host never stores must not stop unrelated downloads. */
+void
+saved_look_up(struct call *c, const char *sql, const char *urls,
+    void (*handler)(void *, const PGresult *))
+{
+	struct buf	 answered;
+
+	roster_list_answered(c->gateway, &answered);
+	call_send(c, sql, 4, (const char *[]){ c->client, c->run.name, urls,
+	    mono_diff_ms(mono_now(), c->arrived_at) < PATIENCE_MS ?
+	    buf_text(&answered) : NULL }, NULL, handler);
+	buf_done(&answered);
+}
+
+bool
+saved_is_known(struct call *c, const PGresult *res)
+{
+	call_move(c, CALL_ADMIT);
+	if (res == NULL || !caller_is_open(&c->caller))
+		return false;
+	for (int row = 0; row < PQntuples(res); row++)
+		if (db_bool(res, row, "is_pending")) {
+			c->due_at = mono_add_ms(mono_now(), RETRY_MS);
+			return false;
+		}
+	return true;
+}
+
 static void
 on_found(void *arg, const PGresult *res)
 {
 	struct call	*c = arg;
 	struct evbuffer	*out;
 
-	call_move(c, CALL_ADMIT);
-	if (res == NULL || !caller_is_open(&c->caller) ||
-	    (out = evbuffer_new()) == NULL)
+	if (!saved_is_known(c, res) || (out = evbuffer_new()) == NULL)
 		return;
 	if (db_text(res, 0, "type") == NULL ||
 	    !put_whole(out, db_text(res, 0, "path"), c->gateway->files))
@@ -45,9 +73,8 @@ saved_send(struct call *c)
 			    strlen(slash) == SHA256_TEXT && strspn(slash + 1,
 			    "0123456789abcdef") == SHA256_TEXT - 1;
 
-	call_send(c, "SELECT * FROM payonce.run_file_of($1, $2, "
-	    "decode($3, 'hex'))", 3, (const char *[]){ c->client, c->run.name,
-	    is_valid ? slash + 1 : "" }, NULL, on_found);
+	saved_look_up(c, "SELECT * FROM payonce.run_file_of($1, $2, "
+	    "decode($3, 'hex'), $4)", is_valid ? slash + 1 : "", on_found);
 }
 
 /* Where the file cannot be inlined, the vendor gets the URL. */

@@ -272,6 +272,14 @@ subprocess.run(os.environ["CHILD"], shell=True, env=dict(os.environ, PYTHONPATH=
         for row in self.send(ALL, [url, {}, None]):
             self.assertIn(made, row[3])
 
+    def test_a_reused_url_has_the_new_file(self):
+        url = json.loads(self.send(["urllib"], draw("earlier"))[0][3])["images"][0]["url"]
+        self.addCleanup(setattr, vendors, "numbers", vendors.numbers)
+        vendors.numbers = iter([int(re.search(r"gen(\d+)x", url)[1])])
+        before, _, after = self.send(["urllib"], [url, {}, None], draw("reusing"), [url, {}, None])
+        self.assertIn("tag-earlier", before[3])
+        self.assertIn("tag-reusing", after[3])
+
     def test_an_inlined_result_stands_for_its_url(self):
         def predict(*inputs, **options):
             rows = self.shell(script(["urllib"], *([

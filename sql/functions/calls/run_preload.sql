@@ -142,12 +142,45 @@ BEGIN
 	SELECT encode(payonce.url_digest(s.address), 'hex'), s.address, s.file FROM saved s;
 END $$;
 
+-- The task whose file is at an indexed URL now.  A server may have reused that URL for a
+-- result of the current attempt, which is not in the index.  A response reaches its caller
+-- before it reaches its row, so the result is NULL while such a task may have the URL.
+-- p_answered has the calls that the gateway has answered but not closed; if it is NULL,
+-- only stored responses count.
+CREATE OR REPLACE FUNCTION payonce.run_file_task(f payonce.run_file, p_answered bigint[])
+RETURNS bigint LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+	v_before bigint := (SELECT t.id FROM payonce.generation_task t
+		 WHERE t.created_at < (SELECT max(a.began_at) FROM payonce.run_attempt a
+			WHERE a.job_id = f.job_id)
+		 ORDER BY t.id DESC LIMIT 1);
+	v_url	jsonb := (SELECT a->'url'
+		  FROM payonce.generation_task t, jsonb_path_query(t.result, '$.artifacts[*]') a
+		 WHERE t.id = f.task_id AND payonce.url_digest(a->>'url') = f.url LIMIT 1);
+BEGIN
+	RETURN (WITH recent AS MATERIALIZED (SELECT t.id, t.job_id, t.status, t.result
+		  FROM payonce.generation_task t WHERE t.id > v_before AND v_url IS NOT NULL)
+	    SELECT CASE WHEN bool_or(t.status <> 'SUCCEEDED') IS NOT TRUE
+		THEN coalesce(max(t.id), f.task_id) END
+	      FROM recent t
+	     WHERE t.job_id = f.job_id AND CASE
+		WHEN t.status = 'SUCCEEDED'
+		    THEN t.result->'artifacts' @> jsonb_build_array(jsonb_build_object('url', v_url))
+		WHEN t.status IN ('RUNNING', 'SUBMITTED') AND t.result IS NOT NULL
+		    THEN strpos(t.result::text, v_url::text) > 0
+		WHEN t.status = 'RUNNING' AND p_answered IS NOT NULL
+		    THEN EXISTS (SELECT FROM payonce.call c WHERE c.task_id = t.id
+			AND NOT c.is_detached AND (c.is_answered OR c.id = ANY (p_answered))) END);
+END $$;
+
 -- What the run knows of the URL, or the result's bytes, with this digest.  content
 -- identifies the bytes of an upload.  The others describe a result's file: address is its
--- URL as a JSON string, and the last three are as in call_answers().
+-- URL as a JSON string, and the last three are as in call_answers().  If is_pending, the
+-- gateway must ask again.
 CREATE OR REPLACE FUNCTION payonce.run_file_of(p_client text, p_name text, p_url bytea,
-    OUT content text, OUT address text, OUT path text, OUT type text, OUT kind text,
-    OUT files text, OUT age_s int)
+    p_answered bigint[], OUT is_pending boolean, OUT content text, OUT address text,
+    OUT path text, OUT type text, OUT kind text, OUT files text, OUT age_s int)
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
@@ -160,6 +193,10 @@ BEGIN
 	 WHERE j.dedupe_key = v_run AND u.url = p_url;
 	content := (SELECT string_agg(p.key || ':' || p.value, ',' ORDER BY p.key COLLATE "C")
 	    FROM jsonb_each_text(f.parts) p);
+	IF f.task_id IS NOT NULL THEN
+		f.task_id := payonce.run_file_task(f, p_answered);
+		is_pending := f.task_id IS NULL;
+	END IF;
 	SELECT (a->'url')::text, a->>'path', a->>'type', t.kind, jsonb_build_array(a)::text,
 	    extract(epoch FROM now() - t.finished_at)::int
 	  INTO address, path, type, kind, files, age_s
