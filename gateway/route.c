@@ -367,7 +367,7 @@ keep_one_reading(const struct route_query *q, struct candidate *all,
 /*
  * Since 0.7 Gemini also has /v1, and a private instance has Together's chat.
  * Existing clients send those paths to another account, so these two get them
- * only by a model or a header of their own.
+ * only by a header of their own, or by a better match of the model.
  */
 static bool
 yields(const struct gateway *g, const struct candidate *c)
@@ -375,8 +375,7 @@ yields(const struct gateway *g, const struct candidate *c)
 	const struct route	*r = &c->route;
 	const char		*base = provider_base(r->provider);
 
-	if (r->is_prefixed || r->pass != NULL || c->rank > 0 ||
-	    c->sign >= SIGN_KEY_HEADER)
+	if (r->is_prefixed || r->pass != NULL || c->sign >= SIGN_KEY_HEADER)
 		return false;
 	if (text_is_same(r->kind->provider, "together_text"))
 		return g->conf->gateway.owner != NULL;
@@ -390,14 +389,14 @@ yields(const struct gateway *g, const struct candidate *c)
 static size_t
 keep_established(const struct gateway *g, struct candidate *all, size_t count)
 {
-	size_t	 i = 0, n = 0;
+	size_t	 i, n = 0;
+	int	 best = -2;	/* below every rank */
 
-	while (i < count && yields(g, &all[i]))
-		i++;
-	if (i == count)
-		return count;
 	for (i = 0; i < count; i++)
-		if (yields(g, &all[i]))
+		if (!yields(g, &all[i]) && all[i].rank > best)
+			best = all[i].rank;
+	for (i = 0; i < count; i++)
+		if (all[i].rank <= best && yields(g, &all[i]))
 			route_done(&all[i].route);
 		else
 			all[n++] = all[i];

@@ -54,7 +54,7 @@ class Vendor(TillHandler):
 
     def do_GET(self):
         if not self.serves_batches():
-            self.reply(200, {"data": [], "has_more": False, "status": self.path})
+            self.reply(200, {"data": [], "has_more": False, "status": self.headers["Authorization"]})
 
     do_DELETE = do_GET
 

@@ -190,21 +190,24 @@ def unlisted_paths(m):
 
 @example()
 def bare_paths(m):
-    """Since 0.7, Gemini and Together have paths below /v1 that only OpenAI had."""
+    """Since 0.7, Gemini and Together have paths below /v1 that only other accounts had."""
     with Laptop(m) as user:
         user.environment |= {"GEMINI_API_KEY": "made-up-gemini", "GOOGLE_GEMINI_BASE_URL": user.till.url,
                              "TOGETHER_API_KEY": "made-up-together"}
         user.write("loopback.conf", "".join(
             f"provider {path.stem} {{ base = '{user.till.url}{'/v1' * (path.stem != 'together')}' }}\n"
-            for path in m.sources.glob("etc/providers.d/together*.conf")))
+            for name in ("together", "xai") for path in m.sources.glob(f"etc/providers.d/{name}*.conf")))
         user.write("calls", """call() { curl -sS -w '\\n' -H "Authorization: Bearer $PAYONCE_KEY" "$@"; }
             url=${PAYONCE_RUN_URL%/run/*}/v1
             call $url/models $url/models/m1
             call $url/chat/completions --json '{"model": "gpt-4o-mini", "messages": []}'""")
         output = user.do("payonce run bare --real-money --settings loopback.conf -- sh calls", 1)
         same([json.loads(line).get("status") for line in re.findall(r"(?m)^\{.*", output)],
-             ["/v1/models", "/v1/models/m1", None])
+             [f"Bearer {home.KEY}"] * 2 + [None])
         same(user.till.keys, {home.KEY})
+        user.do("payonce run other --real-money --settings loopback.conf -- sh calls", 1,
+                OPENAI_API_KEY=None, XAI_API_KEY="made-up-xai")
+        same(user.till.keys, {home.KEY, "made-up-xai"})
 
 
 @example()
