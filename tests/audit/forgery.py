@@ -50,6 +50,11 @@ def room(books: verdict.Books, tag: str, at: float) -> int:
     return max(0, books.samples_wanted(tag, at) - len(charges) + rebought)
 
 
+def time_of(books: verdict.Books, tag: str, end: float) -> float:
+    """An attempt that has just parked may still be billed, so a forged charge comes later."""
+    return max([end] + [row["parked"] + books.lease + 1 for row in books.rows[tag] if row["parked"]])
+
+
 def offenders(books: verdict.Books) -> collections.Counter[str]:
     return collections.Counter(
         tag for name in CHECKS for text in verdict.CHECKS[name](books)
@@ -60,7 +65,7 @@ def rates(events: list[Event]) -> dict[str, list[int]]:
     """For each class, how many forged charges were caught, and how many were made."""
     books, end = verdict.Books(events), events[-1]["at"]
     tags = [tag for tag in books.orders if is_forbidden(books, tag)]
-    forged = [{"event": "charge", "at": end, "tag": tag, "task": -number, "content": "forged",
+    forged = [{"event": "charge", "at": time_of(books, tag, end), "tag": tag, "task": -number, "content": "forged",
                "host": ([{"host": "north"}] + books.of("charge", tag))[-1]["host"]}
               for number, tag in enumerate(tags, 1) for _ in range(1 + room(books, tag, end))]
     caught = offenders(verdict.Books(events + forged)) - offenders(books)

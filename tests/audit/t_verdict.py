@@ -553,6 +553,12 @@ class Verdict(unittest.TestCase):
         history.charge().add(11, "dropped", tag="tag1").add(30, "decision", task=1)
         self.assertEqual(forgery.rates(ordered(history))["bought again by unknown { }"], [1, 1])
 
+    def test_a_forgery_follows_an_attempt_that_may_still_be_billed(self):
+        history = Forged().order(kind="claude").call(state="unknown").charge()
+        history.add(11, "dropped", tag="tag1").add(30, "decision", task=1).row(status="OUTCOME_UNKNOWN")
+        history.events[-1]["parked"] = ordered(history)[-1]["at"] - 1
+        self.assertEqual(forgery.rates(ordered(history))["bought again by unknown { }"], [1, 1])
+
     def test_a_blind_verdict_is_reported(self):
         with unittest.mock.patch.dict(verdict.CHECKS, {"paid-twice-after-loss": lambda _: []}):
             self.assertEqual(forgery.findings(ordered(bought().failover())), [
