@@ -13,7 +13,7 @@
 #include "gateway/pipeline.h"
 #include "common/server/fetch.h"
 
-enum { RETRY_MS = 50 };
+enum { RETRY_MS = 50, LIST_MAX = 16 << 20 };
 
 #define TO(state)	(1u << CALL_##state)
 
@@ -224,6 +224,22 @@ call_is_refused(struct call *c, const PGresult *res)
 	else if (caller_is_open(&c->caller))
 		refuse(c, state, db_text(res, 0, "message"));
 	return true;
+}
+
+int
+call_list(struct gateway *g, bool (*fits)(const struct call *), struct buf *ret)
+{
+	const struct call	*c;
+	int			 rc, n = 0;
+
+	buf_init(ret, LIST_MAX);
+	rc = buf_putc(ret, '{');
+	TAILQ_FOREACH(c, &g->calls, entry)
+		if (rc == 0 && c->id[0] != '\0' && fits(c))
+			rc = buf_printf(ret, "%s%s", n++ > 0 ? "," : "", c->id);
+	if (rc != 0 || buf_putc(ret, '}') != 0)
+		fatalx("out of memory for the list of calls");
+	return n;
 }
 
 void

@@ -118,6 +118,9 @@ void	call_relay(struct call *, const char *provider, short event_flags,
 	    event_callback_fn);
 /* Fetches a task's files, once.  True: the call is due again afterwards. */
 bool	call_fetch(struct call *, const char *task);
+/* Makes an SQL array of the ids of the calls that fit; returns their number. */
+int	call_list(struct gateway *, bool (*fits)(const struct call *),
+	    struct buf *ret);
 /* Handles an error in the columns state and message, if there is one. */
 bool	call_is_refused(struct call *, const PGresult *);
 /* Sends what is due, although no new call waits. */
@@ -143,8 +146,6 @@ void	roster_closes(struct gateway *);
 void	roster_objects(struct gateway *);
 void	roster_resends(struct gateway *);
 void	roster_polls(struct gateway *);
-/* Initializes ret with an SQL array of the calls that have been answered. */
-void	roster_list_answered(struct gateway *, struct buf *ret);
 
 /* lane.c */
 

@@ -9,24 +9,7 @@
 #include "gateway/call.h"
 #include "gateway/pipeline.h"
 
-enum { RENEW_MS = 250, LIST_MAX = 16 << 20 };
-
-/* Makes an SQL array of the ids of the calls that fit; returns their number. */
-static int
-list_ids(struct gateway *g, bool (*fits)(const struct call *), struct buf *ret)
-{
-	const struct call	*c;
-	int			 rc, n = 0;
-
-	buf_init(ret, LIST_MAX);
-	rc = buf_putc(ret, '{');
-	TAILQ_FOREACH(c, &g->calls, entry)
-		if (rc == 0 && c->id[0] != '\0' && fits(c))
-			rc = buf_printf(ret, "%s%s", n++ > 0 ? "," : "", c->id);
-	if (rc != 0 || buf_putc(ret, '}') != 0)
-		fatalx("out of memory for the list of calls");
-	return n;
-}
+enum { RENEW_MS = 250 };
 
 static bool
 is_held(const struct call *c)
@@ -44,18 +27,6 @@ static bool
 is_undelivered(const struct call *c)
 {
 	return c->caller.state == CALLER_UNDELIVERED;
-}
-
-static bool
-is_answered(const struct call *c)
-{
-	return !caller_is_open(&c->caller) && !is_undelivered(c);
-}
-
-void
-roster_list_answered(struct gateway *g, struct buf *ret)
-{
-	(void)list_ids(g, is_answered, ret);
 }
 
 /* A poll whose reply is outstanding or lost may have detached such a call. */
@@ -118,7 +89,7 @@ roster_lease(struct gateway *g)
 		memcpy(former, g->number, sizeof(former));
 		(void)snprintf(g->number, sizeof(g->number), "-%u",
 		    1 + arc4random_uniform(INT32_MAX));
-		(void)list_ids(g, is_held, &held);
+		(void)call_list(g, is_held, &held);
 		pipeline_add(g->pipeline, "SELECT payonce.gateway_enter($1, "
 		    "nullif($2, '')::int, $3, $4, $5)", 5,
 		    (const char *[]){ g->number, former, g->address,
@@ -155,12 +126,12 @@ roster_closes(struct gateway *g)
 {
 	struct buf	 delivered, undelivered, withdrawn;
 	struct call	*c;
-	const int	 n = list_ids(g, is_delivered, &delivered);
+	const int	 n = call_list(g, is_delivered, &delivered);
 
-	if (list_ids(g, is_withdrawn, &withdrawn) > 0)
+	if (call_list(g, is_withdrawn, &withdrawn) > 0)
 		pipeline_add(g->pipeline, "SELECT payonce.call_withdraw($1)", 1,
 		    (const char *[]){ buf_text(&withdrawn) }, NULL, NULL, NULL);
-	if (n + list_ids(g, is_undelivered, &undelivered) > 0)
+	if (n + call_list(g, is_undelivered, &undelivered) > 0)
 		pipeline_add(g->pipeline,
 		    "SELECT payonce.call_close($1, $2, $3)", 3,
 		    (const char *[]){ g->number, buf_text(&delivered),
@@ -230,7 +201,7 @@ roster_resends(struct gateway *g)
 	TAILQ_FOREACH(c, &g->calls, entry)
 		if (wants_resend(c))
 			caller_probe(&c->caller);
-	if (list_ids(g, wants_resend, &ids) > 0)
+	if (call_list(g, wants_resend, &ids) > 0)
 		pipeline_add(g->pipeline,
 		    "SELECT * FROM payonce.call_resend($1, "
 		    "$2)", 2, (const char *[]){ g->number, buf_text(&ids) },
@@ -301,8 +272,8 @@ roster_polls(struct gateway *g)
 	TAILQ_FOREACH(c, &g->calls, entry)
 		if (is_detachable(c))
 			caller_probe(&c->caller);
-	(void)list_ids(g, is_detachable, &async);
-	if ((g->polled = list_ids(g, is_polled, &due)) > 0) {
+	(void)call_list(g, is_detachable, &async);
+	if ((g->polled = call_list(g, is_polled, &due)) > 0) {
 		pipeline_add(g->pipeline, "SELECT payonce.call_advance($1, $2, "
 		    "$3)", 3, (const char *[]){ buf_text(&due), g->host,
 		    buf_text(&async) }, NULL, NULL, NULL);
@@ -310,7 +281,7 @@ roster_polls(struct gateway *g)
 		    "payonce.call_states($1, true)", 1,
 		    (const char *[]){ buf_text(&due) }, NULL, on_polls, g);
 		if (g->misses_calls) {
-			(void)list_ids(g, is_held, &held);
+			(void)call_list(g, is_held, &held);
 			pipeline_add(g->pipeline, "SELECT * FROM "
 			    "payonce.call_lost($1)", 1, (const char *[]){
 			    buf_text(&held) }, NULL, on_lost, g);

@@ -13,6 +13,13 @@
 
 enum { RETRY_MS = 20, PATIENCE_MS = 5000 };
 
+static bool
+is_answered(const struct call *c)
+{
+	return !caller_is_open(&c->caller) &&
+	    c->caller.state != CALLER_UNDELIVERED;
+}
+
 /* A response that its host never stores must not stop unrelated downloads. */
 void
 saved_look_up(struct call *c, const char *sql, const char *urls,
@@ -20,7 +27,7 @@ saved_look_up(struct call *c, const char *sql, const char *urls,
 {
 	struct buf	 answered;
 
-	roster_list_answered(c->gateway, &answered);
+	(void)call_list(c->gateway, is_answered, &answered);
 	call_send(c, sql, 4, (const char *[]){ c->client, c->run.name, urls,
 	    mono_diff_ms(mono_now(), c->arrived_at) < PATIENCE_MS ?
 	    buf_text(&answered) : NULL }, NULL, handler);
