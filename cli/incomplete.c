@@ -91,14 +91,16 @@ take_option(struct line *l, int *at, int end)
 	return is_known && *at < end;
 }
 
-/* The option's last place, or -1. */
+/* The last place of any of these options, such as "a|b"; or -1. */
 static int
-find_option(const struct line *l, const char *name)
+find_option(const struct line *l, const char *names)
 {
+	char	 pattern[128];
 	int	 at = l->argc - 1;
 
+	(void)snprintf(pattern, sizeof(pattern), "--@(%s)?(=*)", names);
 	while (at >= 0 && (l->roles[at] != ROLE_OPTION ||
-	    !is_named(l->argv[at], name)))
+	    !matches(pattern, l->argv[at])))
 		at--;
 	return at;
 }
@@ -121,17 +123,10 @@ drop_flag(struct line *l, const char *name)
 		l->roles[at] = ROLE_NONE;
 }
 
-/* Whether any of these options is given; names is such as "a|b". */
 static bool
 has(const struct line *l, const char *names)
 {
-	char	 pattern[128];
-
-	(void)snprintf(pattern, sizeof(pattern), "--@(%s)?(=*)", names);
-	for (int i = 0; i < l->argc; i++)
-		if (l->roles[i] == ROLE_OPTION && matches(pattern, l->argv[i]))
-			return true;
-	return false;
+	return find_option(l, names) >= 0;
 }
 
 static bool
