@@ -179,7 +179,7 @@ const struct verb verbs[] = {
 	    "[--budget NAME]]",
 	    "show budgets, or set a spending limit",
 	    "reserved is for requests in flight, at risk for lost responses\n"
-	    "--limit  limits all runs and batches with --real-money; with "
+	    "--limit  limits your own runs and batches together; with "
 	    "--customer,\n"
 	    "         that customer, in place of the budget for customer:*\n"
 	    "--per    day, month, or for a customer ever; default: as before, "
