@@ -128,7 +128,7 @@ GRANT EXECUTE ON FUNCTION payonce.run_list_saved TO payonce_operator;
 GRANT EXECUTE ON FUNCTION payonce.run_decide, payonce.run_decide_expected
     TO payonce_operator;
 GRANT EXECUTE ON FUNCTION payonce.run_key, payonce.run_print_of, payonce.run_n_of,
-    payonce.run_difference
+    payonce.run_difference, payonce.run_bought_again
     TO payonce_app, payonce_supervisor, payonce_operator, payonce_reader;
 GRANT EXECUTE ON FUNCTION payonce.call_fingerprint, payonce.call_resend
     TO payonce_gateway;

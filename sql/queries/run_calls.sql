@@ -39,10 +39,11 @@ SELECT t.id, t.status, t.reason, t.model, t.cost_actual, t.cost_estimated,
   JOIN payonce.generation_task t USING (id)
  CROSS JOIN LATERAL payonce.answer(t.id) a
  CROSS JOIN LATERAL (
-	SELECT count(*) FILTER (WHERE NOT c.is_buyer) AS replays,
-	       bool_or(c.is_buyer AND c.attempt = (TABLE latest)) AS is_bought,
+	SELECT count(*) FILTER (WHERE NOT o.has_paid) AS replays,
+	       bool_or(o.has_paid AND c.attempt = (TABLE latest)) AS is_bought,
 	       bool_or(c.attempt = (TABLE latest)) AS is_replayed
-	  FROM payonce.run_call c
+	  FROM payonce.run_call c, LATERAL (SELECT c.is_buyer
+		OR (t.attempt > 1 AND payonce.run_bought_again(c, t.id))) o(has_paid)
 	 WHERE c.job_id = $1
 	   AND c.print = payonce.run_print_of(t.dedupe_key) COLLATE "C"
 	   AND c.n = payonce.run_n_of(t.dedupe_key)

@@ -9,7 +9,8 @@ SELECT @PROMPT_OF(t.input)@ AS prompt, a.text AS answer,
 	 WHERE c.job_id = t.job_id
 	   AND c.print = payonce.run_print_of(t.dedupe_key) COLLATE "C"
 	   AND c.n = payonce.run_n_of(t.dedupe_key)
-	   AND NOT c.is_buyer AND (c.is_received OR c.token IS NOT NULL)) AS replays,
+	   AND NOT c.is_buyer AND (c.is_received OR c.token IS NOT NULL)
+	   AND NOT (t.attempt > 1 AND payonce.run_bought_again(c, t.id))) AS replays,
        t.purged_at IS NOT NULL AS is_purged, t.input
   FROM payonce.generation_task t, payonce.answer(t.id) a
  WHERE t.id = $1

@@ -50,6 +50,17 @@ class Base(TestCase):
     def statuses(self, *prompts, **options):
         return [int(line.split()[0]) for line in self.ask(*prompts, **options)[0].splitlines()]
 
+    def listed(self):
+        out = rig.finish(site.payonce("list", "--job", self.tag, "--answers", "--json"))[0]
+        return [json.loads(line) for line in out.splitlines()]
+
+    def page(self):
+        """The run's page in the console."""
+        url = urllib.parse.urlsplit(console)
+        return urllib.request.urlopen(urllib.request.Request(
+            f"http://{url.hostname}:{url.port}/job/{self.listed()[0]['job_id']}", headers={"authorization": "Basic "
+                + base64.b64encode(f"{url.username}:{url.password}".encode()).decode()})).read().decode()
+
     def message(self, **more):
         return {"path": "/anthropic/v1/messages", "body": {
             "model": "claude-sonnet-4-5", "max_tokens": 50, **more,
@@ -57,6 +68,17 @@ class Base(TestCase):
 
 
 class LostCalls(Base):
+    def test_a_second_purchase_is_no_replay(self):
+        prompt = f"{self.tag} strict"
+        self.errors.append((500, "server_error"))
+        for _ in range(2):
+            err = self.ask(prompt, status=3)[1]
+        for replays, use in (0, "bought"), (1, "replayed"):
+            self.assertEqual(rig.counts(paste(advised(err, "--retry-parked"))[1]), (replays, 1 - replays))
+            self.assertEqual([task["replays"] for task in self.listed()], [replays])
+            self.assertRegex(self.page(), rf'(?s) saved by {replays} replay.*>{use}</td>.*"replays">{replays or ""}<')
+        self.assertEqual(len(self.charges), 2)
+
     def test_without_a_decision_the_closing_lines_name_the_way_on(self):
         prompts = f"{self.tag} first", f"{self.tag} it's strict retries=2"
         self.ask(prompts[0])
@@ -207,12 +229,8 @@ class Identity(Base):
         err = self.ask(*requests("Friday", "bee"))[1]
         self.assertRegex(err, r'3 earlier responses .* at system:\n +before +"<b>bee\\u001b Monday bee'
                               r'\w+\.\.\.\n +now +"<b>bee\\u001b Friday')
-        job = json.loads(self.ask(more=["--json"])[1].splitlines()[-1])["job_id"]
-        url = urllib.parse.urlsplit(console)
-        page = urllib.request.urlopen(urllib.request.Request(
-            f"http://{url.hostname}:{url.port}/job/{job}", headers={"authorization": "Basic "
-                + base64.b64encode(f"{url.username}:{url.password}".encode()).decode()})).read()
-        self.assertRegex(page.decode(), r"<code>system</code>.*\S+&lt;b&gt;bee.*Monday")
+        self.ask()
+        self.assertRegex(self.page(), r"<code>system</code>.*\S+&lt;b&gt;bee.*Monday")
 
     def test_a_listed_header_counts(self):
         for version, counts in (None, (0, 1)), ("2023-06-01", (1, 0)), ("2023-01-01", (0, 1)):

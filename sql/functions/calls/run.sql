@@ -56,17 +56,40 @@ LANGUAGE sql IMMUTABLE AS $$
 	SELECT substring(p_key FROM '/([0-9]{1,9})$')::int
 $$;
 
+-- Whether this use of an earlier task is a second purchase, and so no replay.  That holds
+-- if the task was requeued while the use's attempt was the latest, or if it was requeued and
+-- no earlier attempt got its response.  An attempt without a PUT has no time.
+CREATE OR REPLACE FUNCTION payonce.run_bought_again(c payonce.run_call, p_task bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_began	timestamptz := (SELECT a.began_at FROM payonce.run_attempt a
+		    WHERE (a.attempt, a.job_id) = (c.attempt, c.job_id));
+BEGIN
+	RETURN NOT c.is_buyer AND EXISTS (SELECT FROM payonce.past_attempt p
+	    WHERE p.task_id = p_task AND p.action = 'requeue'
+	      AND (v_began = (SELECT max(a.began_at) FROM payonce.run_attempt a
+		    WHERE a.job_id = c.job_id AND a.began_at <= p.superseded_at)
+	       OR NOT EXISTS (SELECT FROM payonce.run_call o
+		     LEFT JOIN payonce.run_attempt e USING (job_id, attempt)
+		    WHERE (o.job_id, o.print, o.n) = (c.job_id, c.print, c.n)
+		      AND o.attempt <> c.attempt AND (e.began_at < v_began) IS NOT FALSE
+		      AND o.is_received AND NOT o.got_error)));
+END $$;
+
 -- Each call of a run that an attempt has bought, or got without paying.
 CREATE OR REPLACE VIEW payonce.run_use AS
-SELECT c.job_id, c.attempt, t.id AS task_id, NOT c.is_buyer AS is_replay,
+SELECT c.job_id, c.attempt, t.id AS task_id, NOT (c.is_buyer OR r.is_bought_again) AS is_replay,
     coalesce(t.cost_actual, t.cost_estimated) AS cost,
     coalesce(t.currency, 'USD') AS currency, t.status,
-    t.cost_actual IS NULL AS is_estimate
+    t.cost_actual IS NULL AS is_estimate, r.is_bought_again
   FROM payonce.run_call c
   JOIN payonce.job j ON j.id = c.job_id
   JOIN payonce.generation_task t
     ON t.dedupe_key = payonce.run_key(j.dedupe_key, c.print COLLATE "default",
 	c.n)
+ CROSS JOIN LATERAL (SELECT t.attempt > 1 AND payonce.run_bought_again(c, t.id)) r(is_bought_again)
  WHERE (c.is_buyer OR c.is_received OR c.token IS NOT NULL)
    AND (t.submit_started_at IS NOT NULL
     OR (t.finished_at IS NULL AND coalesce(t.reason, '') NOT IN ('budget',

@@ -157,12 +157,12 @@ DECLARE
 BEGIN
 	IF p_attempt IS NULL THEN
 		SELECT u.attempt INTO p_attempt FROM payonce.run_use u
-		 WHERE u.job_id = p_job AND NOT u.is_replay
+		 WHERE u.job_id = p_job AND NOT u.is_replay AND NOT u.is_bought_again
 		 ORDER BY u.task_id DESC LIMIT 1;
 	END IF;
 	v_is_fresh := EXISTS (SELECT FROM payonce.run_attempt a
 	    WHERE a.job_id = p_job AND a.attempt = p_attempt AND a.replay = 'unreceived');
-	WITH used AS MATERIALIZED (SELECT u.task_id, u.is_replay
+	WITH used AS MATERIALIZED (SELECT u.task_id, u.is_replay OR u.is_bought_again AS is_old
 		  FROM payonce.run_use u
 		 WHERE u.job_id = p_job AND u.attempt = p_attempt),
 	left_over AS MATERIALIZED (SELECT t.id, t.kind
@@ -170,7 +170,7 @@ BEGIN
 		 WHERE t.job_id = p_job AND t.status = 'SUCCEEDED'
 		   AND t.dedupe_key IS NOT NULL AND t.purged_at IS NULL
 		   AND t.id < (SELECT min(u.task_id) FROM used u
-			WHERE NOT u.is_replay)
+			WHERE NOT u.is_old)
 		   -- Under --no-replay, an answer that the program has kept is not unused.
 		   AND NOT (v_is_fresh AND payonce.run_is_taken(p_job, payonce.run_of(t.dedupe_key),
 			p_attempt, payonce.run_print_of(t.dedupe_key), payonce.run_n_of(t.dedupe_key)))
@@ -180,7 +180,7 @@ BEGIN
 	    SELECT l.id FROM left_over l WHERE l.kind = t.kind ORDER BY 1 LIMIT 100)
 	  INTO task, v_kind, unused, v_old
 	  FROM used u JOIN payonce.generation_task t ON t.id = u.task_id
-	 WHERE NOT u.is_replay AND t.purged_at IS NULL
+	 WHERE NOT u.is_old AND t.purged_at IS NULL
 	   AND t.kind IN (SELECT l.kind FROM left_over l)
 	   AND NOT payonce.run_is_redone(p_job, payonce.run_print_of(t.dedupe_key),
 		payonce.run_n_of(t.dedupe_key))
@@ -245,16 +245,7 @@ BEGIN
 		    t.cost_actual IS NULL AS is_estimate, p.lost, p.at_risk,
 		    CASE WHEN t.status = 'OUTCOME_UNKNOWN' THEN 'at_risk'
 			WHEN c.is_buyer OR p.lost > 0 THEN 'spent'
-			-- It was requeued before this attempt began, so it is new
-			-- unless an earlier one got it.  One without a PUT has no time.
-			WHEN p.requeues > 0 AND NOT EXISTS (
-			    SELECT FROM payonce.run_call o
-			      LEFT JOIN payonce.run_attempt e USING (job_id, attempt)
-			     WHERE o.job_id = p_job AND o.print = c.print AND o.n = c.n
-			       AND o.attempt <> c.attempt
-			       AND (e.began_at < a.began_at) IS NOT FALSE
-			       AND o.is_received AND NOT o.got_error)
-			THEN 'spent'
+			WHEN p.requeues > 0 AND payonce.run_bought_again(c, t.id) THEN 'spent'
 			ELSE 'saved' END AS class
 		  FROM payonce.run_call c
 		  JOIN payonce.job j ON j.id = c.job_id
