@@ -5,7 +5,8 @@ CREATE OR REPLACE VIEW payonce.budget_note AS
 WITH b AS (
 	SELECT DISTINCT CASE u.by_host WHEN '' THEN 'a customer''s limit'
 		ELSE 'budget ' || u.name END AS title,
-	    u.kind, u.provider, u.per, u.hard IS NOT NULL AS is_hard
+	    u.kind, u.provider, u.per, u.hard IS NOT NULL AS is_hard,
+	    u.by_host IN ('payonce run', 'payonce batch', 'payonce budget') AS is_by_command
 	  FROM payonce.budget u
 	 -- A new private instance has no kinds yet.
 	 WHERE u.by_host <> 'payonce budget' OR EXISTS (SELECT FROM payonce.kind))
@@ -18,7 +19,9 @@ SELECT k.kind IS NULL AS is_fault, CASE WHEN k.kind IS NULL
   LEFT JOIN payonce.kind k ON k.kind = coalesce(b.kind, k.kind)
    AND k.provider = coalesce(b.provider, k.provider)
   LEFT JOIN LATERAL (
+	-- A command's limit spans kinds that its user may never call, so it omits those.
 	SELECT k.bound_caveat AS caveat, NULL::bigint AS task_id
+	 WHERE NOT b.is_by_command OR k.kind IN (SELECT s.kind FROM payonce.spend_part s)
 	UNION ALL
 	SELECT s.caveat, s.task_id FROM payonce.bound_caveat s
 	 WHERE s.kind = k.kind AND s.day >= payonce.period_start(b.per)

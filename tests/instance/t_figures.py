@@ -164,6 +164,18 @@ class Figures(Case):
             self.assertRegex(self.paste(advice(out)[0]), r"(\$0.0\d) spent. \1 of it estimated")
 
 
+class Notes(Case):
+    def test_a_limit_has_no_note_on_kinds_that_were_not_called(self):
+        self.till.RequestHandlerClass = TillHandler
+        self.h.run("noted", *ask("tag9"), more=("--max-spend", "5"))
+        for verb in "budget", "doctor":
+            self.assertNotIn("approximate", self.h.verb(verb, status=None))
+        speech = ("curl -fsH \"Authorization: Bearer $OPENAI_API_KEY\" $OPENAI_BASE_URL/audio/speech "
+                  """--json '{"model": "tts-1", "input": "tag8"}'""")
+        self.h.run("noted", "sh", "-c", speech, more=("--max-spend", "5"))
+        self.assertIn("approximate for kind openai_speech", self.h.verb("budget"))
+
+
 class InstanceLimit(Case):
     def test_it_outlasts_settings_and_can_be_raised(self):
         h = self.h
