@@ -136,10 +136,10 @@ rebuy_ask(const struct cli *cli, const struct instance *o, struct rebuy *ret)
 		return;
 	(void)fflush(stdout);
 	(void)fputs("After a server error or a lost response, a call may have "
-	    "been billed, so it waits\nfor your decision.  Buy such calls "
-	    "again automatically, if one is expected to cost\nless than $"
+	    "been billed, so it\nwaits for your decision.  Buy such calls "
+	    "again automatically, if one is\nexpected to cost less than $"
 	    RESEND_BELOW ", for at most $" RESEND_PER_DAY " a day?  This may "
-	    "pay twice.  The reply holds for\nall runs and batches, and "
+	    "pay twice.\nThe reply holds for all runs and batches; "
 	    "`payonce rebuy` changes it. [y/N] ", stderr);
 	ret->is_known = true;
 	if (says_yes())
