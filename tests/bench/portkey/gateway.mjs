@@ -130,10 +130,11 @@ async function seconds(callers, work) {
 	return (performance.now() - start) / 1000;
 }
 
-async function byTurns(title, names, measure) {
-	const figures = names.map(() => []);
-	for (let turn = 0; turn < 5; turn++)
-		for (const [i, way] of names.entries())
+// The machine's speed drifts, so every other turn reverses the order.
+async function byTurns(title, names, measure, turns = 5) {
+	const figures = names.map(() => []), order = [...names.entries()];
+	for (let turn = 0; turn < turns; turn++)
+		for (const [i, way] of turn % 2 ? order.toReversed() : order)
 			figures[i].push(await measure(way));
 	console.log(title, names.map((way, i) =>
 	    `${way} ${median(figures[i]).toFixed(2)}`).join(", "));
@@ -293,7 +294,7 @@ const parts = {
 		// Portkey 1.15.2 cannot stream on Node.js 20.
 		await byTurns("first token, ms:", ["direct", "payonce"],
 		    (way) => latency(15, way, 30, true));
-		await byTurns("one call, ms:", all, (way) => latency(150, way));
+		await byTurns("one call, ms:", all, (way) => latency(15, way), 50);
 		await byTurns("calls/s, 16 callers:", all, rate);
 	},
 	async sizes() {
