@@ -11,23 +11,14 @@
 
 enum { COMMAND_LINE_MAX = 4 << 20 };
 
-#define UNQUOTED	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" \
-			"0123456789_-+=.,:/@%"
-
+/* A placeholder is safer than a command that silently lacks a word. */
 void
 again_print_word(FILE *out, const char *word)
 {
-	if (word[0] != '\0' && word[strspn(word, UNQUOTED)] == '\0') {
-		(void)fprintf(out, " %s", word);
-		return;
-	}
-	(void)fputs(" '", out);
-	for (; *word != '\0'; word++)
-		if (*word == '\'')
-			(void)fputs("'\\''", out);
-		else
-			(void)fputc(*word, out);
-	(void)fputc('\'', out);
+	char	*quoted = words_quote(word);
+
+	(void)fprintf(out, " %s", quoted != NULL ? quoted : "<out of memory>");
+	mem_free(quoted);
 }
 
 /* How many words, from this one on, are that option and its value. */

@@ -1,7 +1,6 @@
 /*
  * words.c - times, money, statuses and reasons in a person's words.  Pure.
  */
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -12,6 +11,10 @@
 #include "common/task/task.h"
 
 enum { QUOTE_MAX = 1 << 20 };
+
+/* No shell treats these specially, in any locale. */
+#define UNQUOTED	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" \
+			"0123456789_-+=.,:/@%"
 
 void
 words_span(int64_t s, char *ret, size_t cap)
@@ -233,11 +236,7 @@ words_quote(const char *s)
 	struct buf	 b;
 	const char	*p;
 
-	for (p = s; *p != '\0'; p++)
-		if (!isalnum((unsigned char)*p) && strchr("._-/:=@,+%", *p) ==
-		    NULL)
-			break;
-	if (*p == '\0' && p != s)
+	if (s[0] != '\0' && s[strspn(s, UNQUOTED)] == '\0')
 		return mem_strdup(s);
 	buf_init(&b, QUOTE_MAX);
 	(void)buf_putc(&b, '\'');
