@@ -282,6 +282,17 @@ class EnvFile(Case):
         payonce(*words, keys=(), OPENAI_BASE_URL="http://127.0.0.1:1/v1")
         self.assertIn("from-file", site.till.keys)
 
+    def test_an_exported_key_of_remembered_settings_is_enough(self):
+        (site.top / "acme.conf").write_text(f"""provider acme {{ like = openai_compatible  base = "{site.till.url}/v1"
+            sdk {{ keys = {{ACME_KEY}}  urls = {{ACME_URL}} }} }}""")
+        words = "run", "acme", "--real-money", "--state", site.top / "acme"
+        command = "--", sys.executable, "-c", ASK.replace("OPENAI_BASE_URL", "ACME_URL").replace("OPENAI_API", "ACME"), "tag42"
+        payonce(*words, "--settings", "acme.conf", *command, keys=(), ACME_KEY="for-acme")
+        self.dotenv("FAL_KEY=made-up\n")
+        _, err = payonce(*words, *command, keys=(), ACME_KEY="for-acme")
+        self.assertEqual(rig.counts(err), (1, 0))
+        self.assertIn("FAL_KEY is not set, but ./.env has it", payonce(*words, *command, status=1, keys=())[1])
+
     def test_forms(self):
         for text, has_key in {"KLINGAI_API_KEY=a#b": True, "# KLINGAI_API_KEY=a": False, "KLINGAI_API_KEY= # none": False,
                               'A="x\nKLINGAI_API_KEY=a\n"': False, "KLINGAI_API_KEY=a\nKLINGAI_API_KEY=": False,
