@@ -423,6 +423,28 @@ find_provider(const struct conf *conf, const char *name)
 	return name != NULL ? conf_find_provider(conf, name) : NULL;
 }
 
+/* Whether an option may supply what the API needs in place of a prompt. */
+static bool
+may_set_request(const struct line *l, struct jtext required)
+{
+	struct jtext_iter	 it;
+	struct jtext		 v;
+	char			 member[ROW_NAME_MAX];
+	char			 pattern[ROW_NAME_MAX + 16];
+
+	if (jtext_is_empty(required))
+		return has(l, "set|attach");
+	for (jtext_iter_init(&it, required); jtext_iter_next(&it, NULL, &v);) {
+		json_copy(v, member, sizeof(member));
+		(void)snprintf(pattern, sizeof(pattern), "?(--set=)%s[.=]*",
+		    member);
+		for (int i = 0; i < l->argc; i++)
+			if (matches(pattern, l->argv[i]))
+				return true;
+	}
+	return false;
+}
+
 /* For an existing batch nothing is guessed: another prompt buys every row. */
 static void
 complete_prompt(const struct line *l, struct batch_words *w,
@@ -438,12 +460,13 @@ complete_prompt(const struct line *l, struct batch_words *w,
 	struct buf		 rules;
 
 	buf_init(&rules, INPUT_BYTES_MAX);
-	if (!w->lacks_prompt && p != NULL && !has(l, "set|attach") &&
+	if (!w->lacks_prompt && p != NULL &&
 	    chat_put_rules(p->provider, p->desc, &rules) == 0 &&
 	    json_at(jtext_of(&rules), "prompt/body").at != NULL &&
 	    (required = jtext_child(jtext_of(&rules), "requires")).at == NULL)
 		required = (struct jtext){ "[]", 2 };
 	if (w->lacks_prompt || (required.at != NULL &&
+	    !may_set_request(l, required) &&
 	    (is_new || !jtext_is_empty(required))))
 		w->prompt = propose_prompt(&b, required);
 	w->lacks_prompt |= w->prompt != NULL;

@@ -188,8 +188,6 @@ plan(struct batch *b, struct preview *p)
 		return EXIT_CODE_FAILED;
 	if (b->is_resumed && b->job[0] == '\0')
 		return refuse_unknown(b);
-	if (b->job[0] == '\0' && propose_check(b) != 0)
-		return EXIT_CODE_FAILED;
 	if (b->is_retry && b->job[0] != '\0' && judge_answers(b) != 0)
 		return EXIT_CODE_FAILED;
 	return server_check(b) != 0 ? EXIT_CODE_FAILED : preview_show(b, p);

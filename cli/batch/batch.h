@@ -120,6 +120,8 @@ struct batch {
 	void			*seen;			/* see key_see() */
 	struct buf		 filled;		/* scratch for a row */
 	char			*first_input;
+	char			*bare_input;	/* see propose_note_row() */
+	char			*proposal;	/* a prompt for that row */
 	char			 endpoint[128];	/* that a request file names */
 	char			 key[1025];		/* of the job */
 	bool			 is_resumed;		/* out had the key */
@@ -318,8 +320,12 @@ bool	fill_is_required(const char *member);
  * that list is absent, no row is taken for a request.
  */
 char	*propose_prompt(const struct batch *, struct jtext required);
-/* Refuses a new batch whose rows the API cannot take without a prompt. */
-int	propose_check(const struct batch *);
+/* Keeps a first row whose columns are the members of this input. */
+void	propose_note_row(struct batch *, const struct row *, const char *input);
+/* Fails if payonce.batch_add() refuses that row for want of a prompt. */
+int	propose_check(struct batch *);
+/* After every row has failed, proposes a prompt if they seem to lack one. */
+void	propose_after_failure(const struct batch *);
 
 /* placeholder.c: name and len are a result of fill_next_name() */
 

@@ -135,6 +135,8 @@ closing_advise(struct batch *b, const struct progress *p, bool has_answers)
 		    "their files are readable\n", b->unsaved - b->linked);
 	limit_advise(b, p);
 	advise_stops(b, p);
+	if (p->failed > 0 && p->failed == p->total)
+		propose_after_failure(b);
 	if (b->unusable > 0)
 		advise_unusable(b);
 	if (b->purged > 0)

@@ -171,7 +171,7 @@ preview_show(struct batch *b, struct preview *p)
 	FILE	*out = b->cli->is_json ? stderr : stdout;
 
 	if (read_earlier(b, p) != 0 || former_read(b) != 0 ||
-	    quote_rows(b, quote_chunk, p) != 0)
+	    propose_check(b) != 0 || quote_rows(b, quote_chunk, p) != 0)
 		return EXIT_CODE_FAILED;
 	quote_merge(&p->added, &p->raised);
 	quote_merge(&p->all, &p->added);

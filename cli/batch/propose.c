@@ -1,7 +1,8 @@
 /*
  * propose.c - finds that a file needs a --prompt, and proposes one.
  *
- * It reads only the first row, and leaves the file's errors to rows.c.
+ * It looks only at the first row, and leaves the file's errors to rows.c.
+ * Whether a row is refused is decided by payonce.batch_add().
  */
 #include <sys/stat.h>
 
@@ -141,26 +142,124 @@ propose_prompt(const struct batch *given, struct jtext required)
 	return prompt;
 }
 
+void
+propose_note_row(struct batch *b, const struct row *r, const char *input)
+{
+	b->bare_input = mem_strdup(input);
+	b->proposal = propose_for(r, (struct jtext){ NULL, 0 });
+}
+
+static bool
+lacks_prompt(const struct batch *b, struct jtext required)
+{
+	struct row	 row = { .count = 0 };
+	bool		 is_lacking;
+
+	if (b->bare_input == NULL || b->proposal == NULL)
+		return false;
+	is_lacking = rows_split_object(&row, (struct jtext){ b->bare_input,
+	    strlen(b->bare_input) }) == 0 && !is_request(&row, required);
+	rows_clear_object(&row);
+	return is_lacking;
+}
+
 /* The advice lacks --yes, so that nobody buys a guessed prompt unseen. */
+static void
+print_proposal(const struct batch *b, FILE *out, const char *prompt)
+{
+	struct stat	 st;
+
+	again_print(out, &(struct again){ .option = "--prompt",
+	    .value = prompt != NULL ? prompt : "PROMPT" });
+	if (prompt != NULL)
+		(void)fputs(PROPOSE_NOTE, out);
+	if (strcmp(b->path, "-") == 0)
+		(void)fputs("  Give it the same rows on standard input. It "
+		    "shows the preview, and buys\n  only with --yes.\n", out);
+	else if (stat(b->path, &st) != 0 || !S_ISREG(st.st_mode))
+		(void)fputs("  The rows came from a pipe; give them in the "
+		    "same way again.\n", out);
+}
+
+/*
+ * For an existing batch nothing is guessed: another prompt buys every row.
+ * Only a private batch has its command, and only until all rows have succeeded.
+ */
+static void
+advise_existing(const struct batch *b)
+{
+	const char	*job = b->job;
+	PGresult	*res = db_try(b->cli, "SELECT command FROM payonce.job "
+			    "WHERE id = $1 AND command ~ "
+			    "' ''?--(prompt|template)[ =]'", 1, &job);
+
+	if (PQntuples(res) > 0) {
+		(void)fprintf(stderr, "  The command that last started this "
+		    "batch:\n    %s\n", db_text(res, 0, "command"));
+	} else {
+		(void)fputs("  Fill in the capitals of this command:\n",
+		    stderr);
+		print_proposal(b, stderr, NULL);
+	}
+	(void)fputs("  Another prompt than the batch's own buys every row "
+	    "again.\n", stderr);
+	PQclear(res);
+}
+
+/* The first chunk is enough.  The preview reports any other refusal. */
+static int
+try_first_row(struct batch *b, const char *const *params, void *arg)
+{
+	bool		*is_refused = arg;
+	PGresult	*res = db_try(b->cli, "SELECT count(*) FROM "
+			    ADD_ROWS("true"), 5, params);
+	const char	*why = db_refusal(res);
+	char		 pattern[64];
+
+	(void)snprintf(pattern, sizeof(pattern), "line %u: *--prompt*",
+	    b->slots[0].line);
+	*is_refused = why != NULL && fnmatch(pattern, why, 0) == 0;
+	PQclear(res);
+	return -1;
+}
+
+/* The database is asked, since it still takes a row that it already has. */
 int
-propose_check(const struct batch *b)
+propose_check(struct batch *b)
 {
 	const struct jtext	 required = jtext_child(jtext_of(&b->rules),
 				    "requires");
-	char			 member[ROW_NAME_MAX] = "", *prompt;
+	char			 member[ROW_NAME_MAX] = "";
+	bool			 is_refused = false;
 
 	json_copy(json_at(required, "0"), member, sizeof(member));
-	if (member[0] == '\0' || b->prompt.text != NULL ||
-	    buf_left(&b->template) > 0 ||
-	    strchr(buf_text(&b->settings), '"') != NULL ||
-	    (prompt = propose_prompt(b, required)) == NULL)
+	if (member[0] == '\0' || !lacks_prompt(b, required))
+		return 0;
+	if (batch_send_rows(b, try_first_row, &is_refused) > 0)
+		return EXIT_CODE_FAILED;
+	if (!is_refused)
 		return 0;
 	cli_fail(b->cli, NULL, "%s: line %u: the API needs \"%s\", so --prompt "
-	    "is missing\n  The complete command:", b->path, b->slots[0].line,
-	    member);
-	again_print(stderr, &(struct again){ .option = "--prompt",
-	    .value = prompt });
-	(void)fputs(PROPOSE_NOTE, stderr);
-	mem_free(prompt);
+	    "is missing", b->path, b->slots[0].line, member);
+	if (b->job[0] != '\0') {
+		advise_existing(b);
+	} else {
+		(void)fputs("  The complete command:\n", stderr);
+		print_proposal(b, stderr, b->proposal);
+	}
 	return EXIT_CODE_FAILED;
+}
+
+/* Some models for media take no text, so their rows cannot be refused. */
+void
+propose_after_failure(const struct batch *b)
+{
+	const struct jtext	 rules = jtext_of(&b->rules);
+
+	if (json_at(rules, "prompt/body").at == NULL ||
+	    json_at(rules, "requires/0").at != NULL ||
+	    !lacks_prompt(b, (struct jtext){ "[]", 2 }))
+		return;
+	(void)puts("The rows have no prompt.\n  If the model needs one:");
+	print_proposal(b, stdout, b->proposal);
 }

@@ -181,6 +181,9 @@ put_row(struct reader *r, const char *name, const struct buf *sent)
 	source_take_row(b, s, r->header, r->source, buf_text(&r->keyed));
 	if (b->first_input == NULL)
 		b->first_input = term_brief(buf_text(sent), 400);
+	if (b->nrows == 1 && r->body.at == NULL && b->prompt.text == NULL &&
+	    buf_left(&b->template) == 0)
+		propose_note_row(b, &r->row, buf_text(sent));
 	put_orders(r, name);
 	(void)fprintf(b->rows, "\"format\":%d,\"line\":%zu,\"name\":%s",
 	    ROW_FORMAT, r->row.line, buf_text(&r->quoted));
@@ -648,4 +651,6 @@ rows_done(struct batch *b)
 		mem_free(b->columns[--b->ncolumns]);
 	mem_free(b->slots);
 	mem_free(b->first_input);
+	mem_free(b->bare_input);
+	mem_free(b->proposal);
 }

@@ -148,6 +148,58 @@ class Incomplete(Case):
         _, err = payonce("batch", "gpt-4o", "bare.csv", "--out", "b2", "--real-money", "--dry-run", status=1)
         self.assertIn("tag73", paste(err)[0])
 
+    def lone_prompt(self, name, text, *more, model="gpt-4o", status=1):
+        """Everything that a command without a prompt prints."""
+        (site.top / f"{name}.csv").write_text(text)
+        return "".join(payonce("batch", model, f"{name}.csv", "--out", name, "--real-money", "--yes", *more, status=status))
+
+    def buys_once(self, said, tag):
+        for _ in range(2):
+            self.assertIn("1 of 1 done", paste(said, more=" --yes")[0])
+        self.assertEqual(len(site.till.charges[tag]), 1)
+
+    def test_a_lone_prompt_with_set(self):
+        said = self.lone_prompt("set", "id,text\n1,tag74\n", "--set", "seed=1")
+        self.assertEqual((said.count("payonce batch:"), "--yes" in said), (1, False))
+        self.buys_once(said, "tag74")
+        self.lone_prompt("built", "text\ntag75\n", "--set", 'messages=[{"role": "user", "content": "{{text}}"}]', status=0)
+        self.assertEqual(len(site.till.charges["tag75"]), 1)
+        for setting, proposed in ("seed=1", True), ("messages=[]", False):
+            for words in ("--set", setting), ("--set=" + setting,):
+                self.assertEqual("--prompt" in payonce("batch", "gpt-4o", "set.csv", *words, status=2)[1], proposed, words)
+
+    def test_a_lone_prompt_on_an_existing_batch_is_its_own(self):
+        site.till.errors["tag82"].append((400, "invalid_request_error"))
+        payonce("batch", "gpt-4o", *sheet("own", "tag76", "tag82"), "--real-money", "--system", "Be brief", status=1)
+        said = self.lone_prompt("own", "text\ntag76\ntag82\n")
+        self.assertEqual(said.count("payonce batch:"), 1)
+        for _ in range(2):
+            self.assertIn("1 of 2 done", paste(said, status=1)[0])
+        self.assertEqual([len(site.till.charges[tag]) for tag in ("tag76", "tag82")], [1, 0])
+
+    def test_a_finished_batch_gets_no_guess(self):
+        payonce("batch", "gpt-4o", *sheet("ended", "tag77"), "--real-money")
+        said = self.lone_prompt("ended", "text\ntag77\n")
+        self.assertRegex(said, "(?s)Fill in the capitals.*--prompt PROMPT.*buys every row again")
+        self.buys_once(said.replace("PROMPT", "'Rate {{text}}'"), "tag77")
+
+    def test_a_lone_prompt_with_rows_on_standard_input(self):
+        line = f"    {site.top}/bin/payonce batch gpt-4o - --out piped --real-money --yes"
+        (site.top / "piped.csv").write_text("text\ntag78\n")
+        _, err = paste(line, status=1, more=" <piped.csv")
+        self.assertEqual((err.count("payonce batch:"), "same rows on standard input" in err), (1, True))
+        for _ in range(2):
+            self.assertIn("1 of 1 done", paste(err, more=" --yes <piped.csv")[0])
+        self.assertEqual(len(site.till.charges["tag78"]), 1)
+
+    def test_media_without_a_prompt_is_sent_and_a_failure_proposes_one(self):
+        self.assertNotIn("--prompt", self.lone_prompt("taken", "product\ntag79\n", model="gpt-image-1", status=0))
+        for tag in "tag80", "tag81":
+            site.till.errors[tag].append((400, "invalid_request_error"))
+        self.assertNotIn("--prompt", self.lone_prompt("other", "prompt\ntag80\n", model="gpt-image-1"))
+        said = self.lone_prompt("products", "product\ntag81\n", model="gpt-image-1")
+        self.buys_once(rig.advised(said, "--prompt"), "tag81")
+
     def test_the_key_in_the_file_chooses_the_vendor(self):
         self.dotenv("FAL_KEY=made-up\n")
         self.assertRegex(payonce("batch", "a.csv", status=2, keys=())[1], "batch fal .* --env-file .env")
