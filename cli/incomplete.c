@@ -494,7 +494,9 @@ complete_request(struct line *l, struct batch_words *w)
 		p = find_provider(conf, w->model);
 	l->adds_keys = p != NULL && !has(l, "env-file|key-file") &&
 	    envfile_has_key(conf, p->desc->name, variable);
-	if (w->file != NULL && !has(l, "prompt|template"))
+	/* Reading a workbook is slow, so a command that will run skips it. */
+	if (w->file != NULL && !has(l, "prompt|template") && (l->nmissing > 0 ||
+	    l->adds_money || l->adds_keys || w->lacks_prompt))
 		complete_prompt(l, w, p);
 	conf_free(&conf);
 }
