@@ -324,6 +324,8 @@ char	*propose_prompt(const struct batch *, struct jtext required);
 void	propose_note_row(struct batch *, const struct row *, const char *input);
 /* Fails if payonce.batch_add() refuses that row for want of a prompt. */
 int	propose_check(struct batch *);
+/* No column can be a member of an input, but a prompt may name any column. */
+void	propose_for_header(const struct batch *);
 /* After every row has failed, proposes a prompt if they seem to lack one. */
 void	propose_after_failure(const struct batch *);
 

@@ -16,6 +16,9 @@
 #include "common/process/exitcodes.h"
 #include "provider/json.h"
 
+#define REBUY_NOTE \
+	"  Another prompt than the batch's own buys every row again.\n"
+
 /* A pipe is not opened, since it can be read only once. */
 static FILE *
 open_text(struct batch *b)
@@ -201,8 +204,7 @@ advise_existing(const struct batch *b)
 		    stderr);
 		print_proposal(b, stderr, NULL);
 	}
-	(void)fputs("  Another prompt than the batch's own buys every row "
-	    "again.\n", stderr);
+	(void)fputs(REBUY_NOTE, stderr);
 	PQclear(res);
 }
 
@@ -248,6 +250,22 @@ propose_check(struct batch *b)
 		print_proposal(b, stderr, b->proposal);
 	}
 	return EXIT_CODE_FAILED;
+}
+
+void
+propose_for_header(const struct batch *b)
+{
+	const bool	 may_exist = b->is_resumed || b->has_dedupe;
+	char		*prompt = may_exist ? NULL :
+			    propose_prompt(b, (struct jtext){ NULL, 0 });
+
+	(void)fprintf(stderr, "  Nothing was bought. If that line is the "
+	    "header, --prompt is missing.\n  %s:\n", prompt != NULL ?
+	    "The complete command" : "Fill in the capitals of this command");
+	print_proposal(b, stderr, prompt);
+	if (may_exist)
+		(void)fputs(REBUY_NOTE, stderr);
+	mem_free(prompt);
 }
 
 /* Some models for media take no text, so their rows cannot be refused. */

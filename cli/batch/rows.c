@@ -323,14 +323,17 @@ take_header(struct reader *r, const struct sheet *s)
 		has_member |= isalpha((unsigned char)*name) &&
 		    strpbrk(name, " -.0123456789") == NULL;
 	}
-	if (!has_member)
-		(void)complain(r, "expected a header, such as name,prompt");
 	require_placeholders(r, b->prompt.text);
 	require_placeholders(r, b->prompt.system);
 	require_columns(r, b->name_column);
 	require_columns(r, b->text_columns);
 	require_columns(r, b->attach_columns);
 	require_columns(r, b->ignored_columns);
+	if (!has_member) {
+		(void)complain(r, "expected a header, such as name,prompt");
+		if ((r->is_explained = r->errors == 1))
+			propose_for_header(b);
+	}
 	if (s->title_rows > 0)
 		cli_fail(b->cli, NULL, "%s: the header is on line %zu; the "
 		    "rows above it are skipped", b->path, s->header_line);

@@ -168,6 +168,13 @@ class Incomplete(Case):
             for words in ("--set", setting), ("--set=" + setting,):
                 self.assertEqual("--prompt" in payonce("batch", "gpt-4o", "set.csv", *words, status=2)[1], proposed, words)
 
+    def test_a_lone_prompt_where_no_column_can_be_a_member(self):
+        rows = "Order No.,Ticket Text\n1,tag83\n"
+        said = self.lone_prompt("spaced", rows)
+        self.assertEqual((said.count("payonce batch:"), "'{{Ticket Text}}'" in said), (1, True))
+        self.buys_once(said, "tag83")
+        self.assertRegex(self.lone_prompt("spaced", rows), "(?s)--prompt PROMPT.*buys every row again")
+
     def test_a_lone_prompt_on_an_existing_batch_is_its_own(self):
         site.till.errors["tag82"].append((400, "invalid_request_error"))
         payonce("batch", "gpt-4o", *sheet("own", "tag76", "tag82"), "--real-money", "--system", "Be brief", status=1)
