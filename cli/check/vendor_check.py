@@ -320,25 +320,32 @@ class Check:
             "--fields", "team:billing|tech,urgency:integer", "--max-tokens", 500, "--yes",
             *["--retry"] * self.notes.pop(f"{claim} refused", False), *self.instance(claim, BATCH_LIMIT, settings))
 
+    def lose_batch(self, until: float) -> None:
+        """Sends a vendor batch and interrupts its command, unless that command ends by itself."""
+        # With this selector, payonce cannot read the id in the response to the create.
+        command = self.start_batch("lost-batch", 'id = "/absent"')
+
+        def is_sent() -> bool:
+            time.sleep(0.5)
+            with contextlib.suppress(Verdict):  # The database may not be ready yet.
+                has_started = command.text(0) and (self.dir / "lost-batch.out/.payonce-batch").exists()
+                return bool(has_started) and self.totals("lost-batch")[0] > 0
+            return False
+
+        was_sent = wait_for(is_sent, command.process, until)
+        has_ended = command.end()
+        if is_sent():
+            self.notes["lost-batch sent"] = True
+        elif was_sent and not has_ended and time.monotonic() < until:
+            # The create was refused after the interruption, so this command has not said why.
+            self.lose_batch(until)
+        else:
+            self.batches["lost-batch"] = command
+
     def send_batches(self) -> None:
         """Starts both, since the vendor can work on them during the other claims."""
         if "lost-batch sent" not in self.notes:
-            # With this selector, payonce cannot read the id in the response to the create.
-            command = self.start_batch("lost-batch", 'id = "/absent"')
-
-            def is_sent() -> bool:
-                time.sleep(0.5)
-                with contextlib.suppress(Verdict):  # The database may not be ready yet.
-                    has_started = command.text(0) and (self.dir / "lost-batch.out/.payonce-batch").exists()
-                    return bool(has_started) and self.totals("lost-batch")[0] > 0
-                return False
-
-            wait_for(is_sent, command.process, time.monotonic() + CALL_SECONDS)
-            command.end()
-            if is_sent():
-                self.notes["lost-batch sent"] = True
-            else:
-                self.batches["lost-batch"] = command
+            self.lose_batch(time.monotonic() + CALL_SECONDS)
         for claim in "half-price", "lost-batch":
             if claim not in self.batches and self.notes.get(claim, [None])[0] != HOLDS:
                 self.batches[claim] = self.start_batch(claim)

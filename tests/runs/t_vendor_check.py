@@ -191,7 +191,16 @@ class VendorCheck(TestCase):
     def test_a_plan_without_batches_leaves_them_unproven(self):
         refusal = {"error": {"code": 400, "status": "FAILED_PRECONDITION", "message": "Not on the free tier."}}
         usual = self.vendor.batches.override
-        self.vendor.batches.override = lambda _, url: (400, {}, refusal) if "batchGenerate" in url else None
+        log = self.dir / "gemini/lost-batch/log/payonced.log"
+
+        def refuse(_, url):
+            if "batchGenerate" not in url:
+                return None
+            # The first refusal arrives only after the check has interrupted its batch.
+            processes.wait(lambda: "stopping" in log.read_text(), "the interruption")
+            return 400, {}, refusal
+
+        self.vendor.batches.override = refuse
         out = self.check("gemini", "--yes", "--wait", "600", status=3)
         self.assert_verdicts(out, "gemini", {"half-price": "unproven", "lost-batch": "unproven"})
         self.assertIn("Not on the free tier.", out)
