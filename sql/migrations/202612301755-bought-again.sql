@@ -1,0 +1,2 @@
+-- Only functions and views change: run_use has is_bought_again, and budget_note omits the
+-- kinds that a command's limit has not counted.
