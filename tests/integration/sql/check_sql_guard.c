@@ -333,6 +333,7 @@ START_TEST(a_reader_changes_nothing)
 	    "period_end;period_start;quote;quote_basis;read_answer;refuses_key;"
 	    "response_file;"
 	    "response_id;rows_of;"
+	    "run_bought_again;"
 	    "run_difference;run_key;run_n_of;run_print_of;serves_from;"
 	    "silent_sender;task_cause;tokens_of;wants_half_price");
 	free(list);
