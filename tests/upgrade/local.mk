@@ -1,6 +1,6 @@
 # tests/upgrade: released programs, their data and their interface
 last_upgrades = \
-	tests/upgrade/t_from_f8e59107.sh \
+	tests/upgrade/t_from_acbd1b4a.sh \
 	tests/upgrade/t_private.py \
 	tests/upgrade/t_rolling.sh
 older_upgrades = \
@@ -11,6 +11,7 @@ older_upgrades = \
 	tests/upgrade/t_from_ba82f125.sh \
 	tests/upgrade/t_from_bb18dbcb.sh \
 	tests/upgrade/t_from_f4d989e.sh \
+	tests/upgrade/t_from_f8e59107.sh \
 	tests/upgrade/t_manuals.py \
 	tests/upgrade/t_private_older.py \
 	tests/upgrade/t_rolling_older.sh

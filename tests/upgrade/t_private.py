@@ -7,7 +7,7 @@ import private
 
 
 class LastRelease(private.Instances, private.Runs, private.PrivateBatches):
-    release, is_shared = "f8e59107", True
+    release, is_shared = "acbd1b4a", True
 
 
 unittest.main(warnings="ignore")

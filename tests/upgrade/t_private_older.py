@@ -48,4 +48,8 @@ class Release06(private.Instances, private.Runs, private.PrivateBatches):
     release, is_shared = "a806b6b2", True
 
 
+class Release07(private.Instances, private.Runs, private.PrivateBatches):
+    release, is_shared = "f8e59107", True
+
+
 unittest.main(warnings="ignore")

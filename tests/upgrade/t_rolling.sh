@@ -189,7 +189,7 @@ roll()
 	down
 }
 
-[ $# -gt 0 ] || set -- f8e59107
+[ $# -gt 0 ] || set -- acbd1b4a
 for release; do
 	roll "$release"
 done
