@@ -1,7 +1,7 @@
 /*
  * futile.c - ends a private batch that cannot succeed.
  *
- * sql/functions/first_rows.sql decides that, and keeps the other rows unsent.
+ * functions/batch/first_rows.sql decides that, and keeps the other rows unsent.
  */
 #include "cli/batch/futile.h"
 

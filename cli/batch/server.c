@@ -1,7 +1,7 @@
 /*
  * server.c - ties a private batch to its server and its account.
  *
- * sql/functions/batch_server.sql has the rules.
+ * sql/functions/batch/batch_server.sql has the rules.
  */
 #include <string.h>
 

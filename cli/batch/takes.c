@@ -1,5 +1,5 @@
 /*
- * takes.c - the option --take NAME=N.  sql/functions/take.sql has the rules.
+ * takes.c - the option --take NAME=N.  functions/batch/take.sql has the rules.
  */
 #include <string.h>
 
