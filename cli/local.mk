@@ -21,58 +21,58 @@ libcli_a_SOURCES = \
 	cli/advice/incomplete.c \
 	cli/advice/incomplete.h \
 	cli/advice/stops.c \
-	cli/batch/answers.c \
 	cli/batch/batch.c \
 	cli/batch/batch.h \
-	cli/batch/bounds.c \
-	cli/batch/bounds.h \
-	cli/batch/chain.c \
-	cli/batch/check.c \
-	cli/batch/closing.c \
-	cli/batch/count.c \
-	cli/batch/count.h \
-	cli/batch/collect.c \
-	cli/batch/contents.c \
-	cli/batch/dialect.c \
-	cli/batch/encoding.c \
-	cli/batch/equal.c \
-	cli/batch/export.c \
-	cli/batch/fields.c \
-	cli/batch/fill.c \
-	cli/batch/follow.c \
-	cli/batch/former.c \
-	cli/batch/futile.c \
-	cli/batch/futile.h \
-	cli/batch/inputs.c \
-	cli/batch/inputs.h \
-	cli/batch/kept.c \
-	cli/batch/key.c \
-	cli/batch/limit.c \
-	cli/batch/model.c \
-	cli/batch/model.h \
-	cli/batch/output.c \
-	cli/batch/page.c \
-	cli/batch/place.c \
-	cli/batch/placeholder.c \
-	cli/batch/preview.c \
-	cli/batch/preview.h \
-	cli/batch/prompt.c \
-	cli/batch/propose.c \
-	cli/batch/replaced.c \
-	cli/batch/rows.c \
-	cli/batch/saving.c \
-	cli/batch/server.c \
-	cli/batch/settings.c \
-	cli/batch/signed.c \
-	cli/batch/source.c \
-	cli/batch/stored.c \
-	cli/batch/stored.h \
-	cli/batch/takes.c \
-	cli/batch/takes.h \
-	cli/batch/tree.c \
-	cli/batch/tree.h \
-	cli/batch/twins.c \
-	cli/batch/workbook.c \
+	cli/batch/folder/answers.c \
+	cli/batch/folder/collect.c \
+	cli/batch/folder/contents.c \
+	cli/batch/folder/export.c \
+	cli/batch/folder/kept.c \
+	cli/batch/folder/output.c \
+	cli/batch/folder/page.c \
+	cli/batch/folder/replaced.c \
+	cli/batch/folder/tree.c \
+	cli/batch/folder/tree.h \
+	cli/batch/job/futile.c \
+	cli/batch/job/futile.h \
+	cli/batch/job/limit.c \
+	cli/batch/job/place.c \
+	cli/batch/job/server.c \
+	cli/batch/job/stored.c \
+	cli/batch/job/stored.h \
+	cli/batch/match/equal.c \
+	cli/batch/match/former.c \
+	cli/batch/match/key.c \
+	cli/batch/match/model.c \
+	cli/batch/match/model.h \
+	cli/batch/match/signed.c \
+	cli/batch/match/source.c \
+	cli/batch/match/takes.c \
+	cli/batch/match/takes.h \
+	cli/batch/request/bounds.c \
+	cli/batch/request/bounds.h \
+	cli/batch/request/dialect.c \
+	cli/batch/request/fields.c \
+	cli/batch/request/fill.c \
+	cli/batch/request/placeholder.c \
+	cli/batch/request/prompt.c \
+	cli/batch/request/settings.c \
+	cli/batch/sheet/chain.c \
+	cli/batch/sheet/check.c \
+	cli/batch/sheet/count.c \
+	cli/batch/sheet/count.h \
+	cli/batch/sheet/encoding.c \
+	cli/batch/sheet/inputs.c \
+	cli/batch/sheet/inputs.h \
+	cli/batch/sheet/rows.c \
+	cli/batch/sheet/workbook.c \
+	cli/batch/terminal/closing.c \
+	cli/batch/terminal/follow.c \
+	cli/batch/terminal/preview.c \
+	cli/batch/terminal/preview.h \
+	cli/batch/terminal/propose.c \
+	cli/batch/terminal/saving.c \
+	cli/batch/terminal/twins.c \
 	cli/cmd/budget.c \
 	cli/cmd/cancel_sent.c \
 	cli/cmd/catalog.c \
@@ -224,14 +224,15 @@ cli/vendors/sdks_shipped.c: $(dist_sysconf_providers_DATA) tools/sdks2c
 CLEANFILES += cli/vendors/sdks_shipped.c
 EXTRA_DIST += tools/sdks2c
 
-page_assets = cli/batch/page.css cli/batch/page.js
+page_assets = cli/batch/folder/page.css cli/batch/folder/page.js
 nodist_libcli_a_SOURCES += cli/batch/page_assets.c
 cli/batch/page_assets.c: $(page_assets) tools/text2c
 	$(AM_V_GEN)$(MKDIR_P) cli/batch && (cd $(srcdir) && \
-	    sh tools/text2c cli/batch/takes.h page_style=cli/batch/page.css \
-	    page_script=cli/batch/page.js) > $@.tmp && mv $@.tmp $@
+	    sh tools/text2c cli/batch/match/takes.h \
+	    page_style=cli/batch/folder/page.css \
+	    page_script=cli/batch/folder/page.js) > $@.tmp && mv $@.tmp $@
 CLEANFILES += cli/batch/page_assets.c
-EXTRA_DIST += $(page_assets)
+EXTRA_DIST += $(page_assets) cli/batch/README.md
 
 # Without CFLAGS, since a sanitizer's runtime cannot be loaded into initdb.
 nodist_libcli_a_SOURCES += cli/instance/nameless_bytes.c

@@ -8,11 +8,11 @@
 #include <string.h>
 
 #include "cli/advice/incomplete.h"
-#include "cli/batch/futile.h"
-#include "cli/batch/model.h"
-#include "cli/batch/preview.h"
-#include "cli/batch/stored.h"
-#include "cli/batch/takes.h"
+#include "cli/batch/job/futile.h"
+#include "cli/batch/job/stored.h"
+#include "cli/batch/match/model.h"
+#include "cli/batch/match/takes.h"
+#include "cli/batch/terminal/preview.h"
 #include "cli/instance/ending.h"
 #include "cli/instance/instance.h"
 #include "cli/instance/needs.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/batch/batch.h"
-#include "cli/batch/stored.h"
+#include "cli/batch/job/stored.h"
 #include "cli/instance/instance.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"

@@ -22,7 +22,7 @@
 #include <unistd.h>
 
 #include "cli/batch/batch.h"
-#include "cli/batch/tree.h"
+#include "cli/batch/folder/tree.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"

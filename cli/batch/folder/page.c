@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "cli/advice/again.h"
-#include "cli/batch/takes.h"
+#include "cli/batch/match/takes.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/text.h"

@@ -5,7 +5,7 @@
  * successor of a model that has ended is the exception: its rows inherit what
  * that model has made (payonce.batch_inherited()).
  */
-#include "cli/batch/model.h"
+#include "cli/batch/match/model.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * inputs.c - finds inputs that would not reach the model: an empty column, a
  * workbook's pictures and links, and a local path that is sent as text.
  */
-#include "cli/batch/inputs.h"
+#include "cli/batch/sheet/inputs.h"
 
 #include <fnmatch.h>
 #include <string.h>

@@ -4,10 +4,10 @@
  */
 #include <string.h>
 
-#include "cli/batch/inputs.h"
-#include "cli/batch/model.h"
-#include "cli/batch/preview.h"
-#include "cli/batch/takes.h"
+#include "cli/batch/match/model.h"
+#include "cli/batch/match/takes.h"
+#include "cli/batch/sheet/inputs.h"
+#include "cli/batch/terminal/preview.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "sql/queries.h"

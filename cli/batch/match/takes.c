@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "cli/batch/preview.h"
-#include "cli/batch/takes.h"
+#include "cli/batch/match/takes.h"
+#include "cli/batch/terminal/preview.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"

@@ -4,7 +4,7 @@
  * Checking a row takes far longer than reading it, so the rows are counted
  * first.  Only a file with more lines than the limit is parsed for that.
  */
-#include "cli/batch/count.h"
+#include "cli/batch/sheet/count.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,8 +4,8 @@
 #include <poll.h>
 #include <string.h>
 
-#include "cli/batch/futile.h"
-#include "cli/batch/preview.h"
+#include "cli/batch/job/futile.h"
+#include "cli/batch/terminal/preview.h"
 #include "cli/instance/instance.h"
 #include "common/mem.h"
 #include "common/mono.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/advice/again.h"
-#include "cli/batch/bounds.h"
+#include "cli/batch/request/bounds.h"
 #include "cli/instance/instance.h"
 #include "cli/money/limits.h"
 #include "common/mem.h"

@@ -3,7 +3,7 @@
  *
  * functions/batch/first_rows.sql decides that, and keeps the other rows unsent.
  */
-#include "cli/batch/futile.h"
+#include "cli/batch/job/futile.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
  * have stopped, and the commands that go on.
  */
 #include "cli/advice/again.h"
-#include "cli/batch/futile.h"
+#include "cli/batch/job/futile.h"
 #include "cli/instance/ending.h"
 #include "cli/instance/instance.h"
 #include "common/mem.h"

@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/batch/count.h"
-#include "cli/batch/inputs.h"
-#include "cli/batch/takes.h"
+#include "cli/batch/match/takes.h"
+#include "cli/batch/sheet/count.h"
+#include "cli/batch/sheet/inputs.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"

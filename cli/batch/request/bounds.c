@@ -3,7 +3,7 @@
  *
  * It asks provider_bound(), as the worker will for each row.
  */
-#include "cli/batch/bounds.h"
+#include "cli/batch/request/bounds.h"
 
 #include <string.h>
 

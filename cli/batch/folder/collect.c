@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/batch/takes.h"
+#include "cli/batch/match/takes.h"
 #include "common/mem.h"
 #include "common/mono.h"
 #include "common/process/exitcodes.h"

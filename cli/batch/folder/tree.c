@@ -5,7 +5,7 @@
  */
 #include <search.h>
 
-#include "cli/batch/tree.h"
+#include "cli/batch/folder/tree.h"
 
 struct walk {
 	void	(*visit)(const void *item, void *arg);

@@ -4,7 +4,7 @@
  * The command is in the private instance's database, as "cd DIR && payonce
  * batch ...".  It is never taken from the folder, which may be someone else's.
  */
-#include "cli/batch/stored.h"
+#include "cli/batch/job/stored.h"
 
 #include <sys/stat.h>
 

@@ -15,8 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/batch/takes.h"
-#include "cli/batch/tree.h"
+#include "cli/batch/folder/tree.h"
+#include "cli/batch/match/takes.h"
 #include "common/mem.h"
 #include "common/sha256.h"
 
