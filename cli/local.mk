@@ -27,6 +27,7 @@ libcli_a_SOURCES = \
 	cli/batch/folder/collect.c \
 	cli/batch/folder/contents.c \
 	cli/batch/folder/export.c \
+	cli/batch/folder/folder.h \
 	cli/batch/folder/kept.c \
 	cli/batch/folder/output.c \
 	cli/batch/folder/page.c \
@@ -35,6 +36,7 @@ libcli_a_SOURCES = \
 	cli/batch/folder/tree.h \
 	cli/batch/job/futile.c \
 	cli/batch/job/futile.h \
+	cli/batch/job/job.h \
 	cli/batch/job/limit.c \
 	cli/batch/job/place.c \
 	cli/batch/job/server.c \
@@ -43,12 +45,12 @@ libcli_a_SOURCES = \
 	cli/batch/match/equal.c \
 	cli/batch/match/former.c \
 	cli/batch/match/key.c \
+	cli/batch/match/match.h \
 	cli/batch/match/model.c \
 	cli/batch/match/model.h \
 	cli/batch/match/signed.c \
 	cli/batch/match/source.c \
 	cli/batch/match/takes.c \
-	cli/batch/match/takes.h \
 	cli/batch/request/bounds.c \
 	cli/batch/request/bounds.h \
 	cli/batch/request/dialect.c \
@@ -56,7 +58,9 @@ libcli_a_SOURCES = \
 	cli/batch/request/fill.c \
 	cli/batch/request/placeholder.c \
 	cli/batch/request/prompt.c \
+	cli/batch/request/request.h \
 	cli/batch/request/settings.c \
+	cli/batch/row.h \
 	cli/batch/sheet/chain.c \
 	cli/batch/sheet/check.c \
 	cli/batch/sheet/count.c \
@@ -65,6 +69,7 @@ libcli_a_SOURCES = \
 	cli/batch/sheet/inputs.c \
 	cli/batch/sheet/inputs.h \
 	cli/batch/sheet/rows.c \
+	cli/batch/sheet/sheet.h \
 	cli/batch/sheet/workbook.c \
 	cli/batch/terminal/closing.c \
 	cli/batch/terminal/follow.c \
@@ -72,6 +77,7 @@ libcli_a_SOURCES = \
 	cli/batch/terminal/preview.h \
 	cli/batch/terminal/propose.c \
 	cli/batch/terminal/saving.c \
+	cli/batch/terminal/terminal.h \
 	cli/batch/terminal/twins.c \
 	cli/cmd/budget.c \
 	cli/cmd/cancel_sent.c \
@@ -225,13 +231,13 @@ CLEANFILES += cli/vendors/sdks_shipped.c
 EXTRA_DIST += tools/sdks2c
 
 page_assets = cli/batch/folder/page.css cli/batch/folder/page.js
-nodist_libcli_a_SOURCES += cli/batch/page_assets.c
-cli/batch/page_assets.c: $(page_assets) tools/text2c
-	$(AM_V_GEN)$(MKDIR_P) cli/batch && (cd $(srcdir) && \
-	    sh tools/text2c cli/batch/match/takes.h \
+nodist_libcli_a_SOURCES += cli/batch/folder/page_assets.c
+cli/batch/folder/page_assets.c: $(page_assets) tools/text2c
+	$(AM_V_GEN)$(MKDIR_P) cli/batch/folder && (cd $(srcdir) && \
+	    sh tools/text2c cli/batch/folder/folder.h \
 	    page_style=cli/batch/folder/page.css \
 	    page_script=cli/batch/folder/page.js) > $@.tmp && mv $@.tmp $@
-CLEANFILES += cli/batch/page_assets.c
+CLEANFILES += cli/batch/folder/page_assets.c
 EXTRA_DIST += $(page_assets) cli/batch/README.md
 
 # Without CFLAGS, since a sanitizer's runtime cannot be loaded into initdb.

@@ -370,9 +370,9 @@ complete_prompt(const struct line *l, struct batch_words *w,
     const struct conf_provider *p)
 {
 	const struct batch	 b = { .path = w->file,
-				    .sheet = opts_value("sheet"),
-				    .encoding = opts_value("encoding"),
-				    .name_column = opts_value("name") };
+				    .sheet.name = opts_value("sheet"),
+				    .sheet.encoding = opts_value("encoding"),
+				    .sheet.name_column = opts_value("name") };
 	const bool		 is_new = !is_batch(w->out) &&
 				    !has("dedupe");
 	struct jtext		 required = { NULL, 0 };

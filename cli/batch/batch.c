@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "cli/advice/incomplete.h"
+#include "cli/batch/batch.h"
 #include "cli/batch/job/futile.h"
 #include "cli/batch/job/stored.h"
 #include "cli/batch/match/model.h"
-#include "cli/batch/match/takes.h"
 #include "cli/batch/terminal/preview.h"
 #include "cli/instance/ending.h"
 #include "cli/instance/instance.h"
@@ -61,21 +61,23 @@ read_template(struct batch *b, const char *word)
 
 	rc = encoding_read_json(b, word, "a template is an input or a job, "
 	    "with \"{{column}}\" where a cell goes", &text, &former);
-	buf_init(&b->former_template, INPUT_BYTES_MAX);
+	buf_init(&b->request.former_template, INPUT_BYTES_MAX);
 	if (former != NULL &&
-	    jtext_clean(former, strlen(former), &b->former_template) != 0)
-		buf_reset(&b->former_template);
+	    jtext_clean(former, strlen(former),
+	    &b->request.former_template) != 0)
+		buf_reset(&b->request.former_template);
 	mem_free(former);
-	if (rc == 0 && jtext_clean(text, strlen(text), &b->template) != 0)
+	if (rc == 0 && jtext_clean(text, strlen(text),
+	    &b->request.template) != 0)
 		rc = cli_usage(b->cli,
 		    "the template exceeds 16 MB or 60 levels");
 	else if (rc == 0 && strstr(text, "{{") == NULL)
 		rc = cli_usage(b->cli, "the template has no {{column}}");
-	b->has_steps = rc == 0 && jtext_type(jtext_child(
-	    jtext_of(&b->template), "steps")) == JTEXT_OBJECT;
-	if (b->has_steps && b->model != NULL)
+	b->request.has_steps = rc == 0 && jtext_type(jtext_child(
+	    jtext_of(&b->request.template), "steps")) == JTEXT_OBJECT;
+	if (b->request.has_steps && b->model != NULL)
 		rc = cli_usage(b->cli, "in a job, each step has its \"model\"");
-	if (b->has_steps)
+	if (b->request.has_steps)
 		b->kind = NULL;
 	mem_free(text);
 	return rc;
@@ -107,7 +109,8 @@ read_request(struct batch *b, const struct options *o)
 		rc = fields_parse(b, o->fields);
 	if (rc == 0 && o->schema != NULL)
 		rc = fields_read_schema(b, o->schema);
-	if (rc == 0 && b->has_steps && (o->settings[0] || o->tokens > 0))
+	if (rc == 0 && b->request.has_steps &&
+	    (o->settings[0] || o->tokens > 0))
 		rc = cli_usage(b->cli, "%s does not apply to a job's steps",
 		    o->tokens > 0 ? "--max-tokens" : "--set");
 	source_take_options(b, o->fields, o->settings);
@@ -117,7 +120,7 @@ read_request(struct batch *b, const struct options *o)
 int
 batch_send_rows(struct batch *b, chunk_fn *take, void *arg)
 {
-	const char	*params[] = { b->job, NULL, b->kind, b->model,
+	const char	*params[] = { b->job.id, NULL, b->kind, b->model,
 			    b->customer };
 	struct buf	 chunk;
 	char		*line = NULL;
@@ -154,11 +157,11 @@ static int
 read_job(struct batch *b, const char *sql)
 {
 	PGresult	*res = db_query(b->cli, sql, 1,
-			    (const char *[]){ b->key });
+			    (const char *[]){ b->job.key });
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	(void)strlcpy(b->job, PQgetvalue(res, 0, 0), sizeof(b->job));
+	(void)strlcpy(b->job.id, PQgetvalue(res, 0, 0), sizeof(b->job.id));
 	PQclear(res);
 	return 0;
 }
@@ -184,7 +187,7 @@ judge_answers(struct batch *b)
 	    "FROM payonce.batch_read($1, ARRAY(SELECT DISTINCT line FROM "
 	    "payonce.batch_task WHERE job_id = $1 AND line IS NOT NULL AND "
 	    "fault IS NULL), nullif($2, '')::jsonb)", 2,
-	    (const char *[]){ b->job, buf_text(&b->rules) });
+	    (const char *[]){ b->job.id, buf_text(&b->request.rules) });
 }
 
 static int
@@ -193,11 +196,11 @@ plan(struct batch *b, struct preview *p)
 	if (read_job(b, "SELECT max(id) FROM payonce.job WHERE dedupe_key = "
 	    "$1") != 0)
 		return EXIT_CODE_FAILED;
-	if (b->is_resumed && b->job[0] == '\0')
+	if (b->folder.is_resumed && b->job.id[0] == '\0')
 		return refuse_unknown(b);
-	if (b->is_retry && b->job[0] != '\0' && judge_answers(b) != 0)
+	if (b->is_retry && b->job.id[0] != '\0' && judge_answers(b) != 0)
 		return EXIT_CODE_FAILED;
-	if (b->choices != NULL && takes_number(b) != 0)
+	if (b->match.choices != NULL && takes_number(b) != 0)
 		return EXIT_CODE_FAILED;
 	return server_check(b) != 0 || equal_renumber(b) != 0 ?
 	    EXIT_CODE_FAILED : preview_show(b, p);
@@ -215,13 +218,13 @@ add_chunk(struct batch *b, const char *const *params, void *arg)
 static int
 begin_job(struct batch *b)
 {
-	char	 quoted[sizeof(b->job)];
+	char	 quoted[sizeof(b->job.id)];
 
-	memcpy(quoted, b->job, sizeof(quoted));
-	if ((b->choices != NULL && takes_number(b) != 0) ||
+	memcpy(quoted, b->job.id, sizeof(quoted));
+	if ((b->match.choices != NULL && takes_number(b) != 0) ||
 	    read_job(b, "SELECT payonce.batch_begin($1)") != 0)
 		return EXIT_CODE_FAILED;
-	return quoted[0] == '\0' || strcmp(quoted, b->job) == 0 ? 0 :
+	return quoted[0] == '\0' || strcmp(quoted, b->job.id) == 0 ? 0 :
 	    refuse_unknown(b);
 }
 
@@ -229,9 +232,9 @@ begin_job(struct batch *b)
 static int
 announce_price(struct batch *b)
 {
-	return !b->is_half_price ? 0 : execute(b->cli, "SELECT "
+	return !b->job.is_half_price ? 0 : execute(b->cli, "SELECT "
 	    "payonce.batch_half_price($1, NULL, true)", 1,
-	    (const char *[]){ b->job });
+	    (const char *[]){ b->job.id });
 }
 
 static int
@@ -243,9 +246,10 @@ end_job(struct batch *b, bool is_detached)
 		return EXIT_CODE_FAILED;
 	return execute(b->cli, "SELECT payonce.batch_expect($1, $2, nullif($3, "
 	    "'')::json), payonce.batch_end($1), "
-	    "payonce.batch_half_price($1, $4, $5)", 5, (const char *[]){ b->job,
-	    p->text != NULL ? "true" : "false", buf_text(&p->schema), b->kind,
-	    b->is_half_price ? "true" : "false" });
+	    "payonce.batch_half_price($1, $4, $5)", 5,
+	    (const char *[]){ b->job.id, p->text != NULL ? "true" : "false",
+	    buf_text(&p->schema), b->kind, b->job.is_half_price ? "true" :
+	    "false" });
 }
 
 /* Names the vendor batches that have only rows which this run has replaced. */
@@ -258,7 +262,7 @@ report_replaced(struct batch *b, FILE *out)
 	    "'SUBMITTED' AND s.cancel_requested_at IS NULL AND NOT EXISTS "
 	    "(SELECT FROM payonce.batch_task t WHERE t.task_id = ANY (v.tasks) "
 	    "AND t.line IS NOT NULL) ORDER BY 1", 1,
-	    (const char *[]){ b->job });
+	    (const char *[]){ b->job.id });
 	char		*command = advice_command(b->cli);
 
 	if (PQntuples(res) > 0)
@@ -277,7 +281,7 @@ static int
 enqueue(struct batch *b, bool is_detached)
 {
 	if (output_create(b) != 0 ||
-	    attach_store(b->cli, &b->attachments) != 0 ||
+	    attach_store(b->cli, &b->request.attachments) != 0 ||
 	    execute(b->cli, "BEGIN", 0, NULL) != 0 ||
 	    begin_job(b) != 0 || place_record(b) != 0 ||
 	    server_resume(b) != 0 || announce_price(b) != 0 ||
@@ -286,7 +290,7 @@ enqueue(struct batch *b, bool is_detached)
 	    limit_set(b) != 0 || execute(b->cli, "COMMIT", 0, NULL) != 0)
 		return EXIT_CODE_FAILED;
 	(void)fprintf(b->cli->is_json ? stderr :
-	    stdout, "job     %s\n", b->job);
+	    stdout, "job     %s\n", b->job.id);
 	report_replaced(b, b->cli->is_json ? stderr : stdout);
 	return output_mark(b);
 }
@@ -295,8 +299,8 @@ static int
 print_order(const struct batch *b, const struct preview *p)
 {
 	if (b->cli->is_json) {
-		(void)printf("{\"job\":%s,\"rows\":%zu,", b->job[0] != '\0' ?
-		    b->job : "null", b->nrows);
+		(void)printf("{\"job\":%s,\"rows\":%zu,", b->job.id[0] != '\0' ?
+		    b->job.id : "null", b->nrows);
 		quote_put_json(&p->added);
 		(void)printf(",\"waiting_tasks\":%lld,\"total_estimate\":",
 		    (long long)(p->all.tasks - p->added.tasks));
@@ -313,10 +317,10 @@ connect_kind(struct batch *b, struct options *o, bool is_real)
 
 	/* A batch that an older release began may be one of pictures. */
 	o->real.wants_text = o->prompt != NULL &&
-	    (!b->is_earlier || buf_left(&b->prompt.schema) > 0);
-	o->real.has_steps = b->has_steps;
-	rc = is_real ? instance_join_batch(b->cli, &o->real, b->key,
-	    b->is_resumed ? b->out : NULL) : start_need_service(b->cli);
+	    (!b->folder.is_earlier || buf_left(&b->prompt.schema) > 0);
+	o->real.has_steps = b->request.has_steps;
+	rc = is_real ? instance_join_batch(b->cli, &o->real, b->job.key,
+	    b->folder.is_resumed ? b->out : NULL) : start_need_service(b->cli);
 	b->real = is_real ? &o->real : NULL;
 	if (rc == 0 && o->real.guest[0] != '\0' && (b->kind = o->kind =
 	    guest_kind(o->real.provider, o->real.guest)) == NULL)
@@ -336,7 +340,8 @@ prepare(struct batch *b, struct options *o, bool is_real)
 	if (rc == 0)
 		rc = read_request(b, o);
 	if (rc == 0)
-		rc = attach_init(b->cli, &b->attachments, b->path, o->files);
+		rc = attach_init(b->cli, &b->request.attachments, b->path,
+		    o->files);
 	if (rc == 0)
 		rc = output_identify(b, o->dedupe);
 	if (rc == 0 && needs_rules)
@@ -346,7 +351,8 @@ prepare(struct batch *b, struct options *o, bool is_real)
 	if (rc == 0)
 		rc = rows_read(b);
 	if (rc == 0)
-		rc = encoding_admit(b, b->is_resumed || o->dedupe != NULL);
+		rc = encoding_admit(b, b->folder.is_resumed ||
+		    o->dedupe != NULL);
 	if (rc == 0 && !needs_rules)
 		rc = connect_kind(b, o, is_real);
 	return rc != 0 ? rc : check_endpoint(b);
@@ -371,13 +377,13 @@ run(struct batch *b, struct options *o, bool is_real)
 		start_remember(&o->real, &o->start);
 	if (!o->order.is_dry && execute(b->cli, "SELECT "
 	    "payonce.request_job_rechecks($1)", 1,
-	    (const char *[]){ b->job }) != 0)
+	    (const char *[]){ b->job.id }) != 0)
 		return EXIT_CODE_FAILED;
-	if (o->is_retry && b->job[0] != '\0' &&
-	    (rc = retry_job(b->cli, b->job, &o->order)) != 0)
+	if (o->is_retry && b->job.id[0] != '\0' &&
+	    (rc = retry_job(b->cli, b->job.id, &o->order)) != 0)
 		return rc;
-	if (o->retries_parked && b->job[0] != '\0' &&
-	    (rc = parked_retry(b->cli, b->job, &(struct retry_options){
+	if (o->retries_parked && b->job.id[0] != '\0' &&
+	    (rc = parked_retry(b->cli, b->job.id, &(struct retry_options){
 	    o->order.actor, "batch --retry-parked", o->order.is_yes,
 	    o->order.is_dry }, b->cli->is_json ? stderr : stdout)) != 0)
 		return rc;
@@ -413,9 +419,10 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		    "tries the first N rows; none buys the rest"),
 		OPT("max-spend", "USD", &o.max_spend,
 		    "a limit over all starts of this batch, or none"),
-		OPT_FLAG("half-price", &b.is_half_price,
+		OPT_FLAG("half-price", &b.job.is_half_price,
 		    "uses vendor batches, which may take a day"),
-		OPT("take", "NAME=N", b.take, "makes take N a row's result; "
+		OPT("take", "NAME=N", b.match.take,
+		    "makes take N a row's result; "
 		    "buys the next one", OPT_REPEATS | OPT_ONCE),
 		OPT_FLAG("retry", &o.is_retry,
 		    "buys failed and canceled rows again", OPT_ONCE),
@@ -438,26 +445,26 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		OPT("model", "M", &b.model,
 		    "the model, if a provider or a kind was named"),
 		OPT_GROUP("The file"),
-		OPT("sheet", "NAME", &b.sheet,
+		OPT("sheet", "NAME", &b.sheet.name,
 		    "of a workbook; the first visible by default"),
-		OPT("encoding", "NAME", &b.encoding,
+		OPT("encoding", "NAME", &b.sheet.encoding,
 		    "of text that is not Unicode: windows-1250"),
-		OPT("name", "COLUMN", &b.name_column,
+		OPT("name", "COLUMN", &b.sheet.name_column,
 		    "names the results; \"name\" by default"),
-		OPT("text", "A,B", &b.text_columns,
+		OPT("text", "A,B", &b.sheet.text_columns,
 		    "columns that are always strings"),
-		OPT("attach", "A,B", &b.attach_columns,
+		OPT("attach", "A,B", &b.sheet.attach_columns,
 		    "columns of local files; or write @photo.png"),
-		OPT("ignore", "A,B", &b.ignored_columns,
+		OPT("ignore", "A,B", &b.sheet.ignored_columns,
 		    "columns that are not sent"),
 		OPT("files", "DIR", &o.files,
 		    "another directory that attachments may be in", OPT_PATH),
-		OPT_FLAG("xlsx", &b.wants_workbook,
+		OPT_FLAG("xlsx", &b.folder.wants_workbook,
 		    "writes answers.xlsx too, as a workbook does"),
 		OPT_GROUP("What is bought"),
-		OPT("redo", "A,B", b.redo,
+		OPT("redo", "A,B", b.match.redo,
 		    "buys these rows again, once", OPT_REPEATS | OPT_ONCE),
-		OPT_FLAG("redo-misread", &b.redoes_misread,
+		OPT_FLAG("redo-misread", &b.match.redoes_misread,
 		    "buys the rows that an older release misread", OPT_ONCE),
 		OPT("dedupe", "KEY", &o.dedupe,
 		    "identifies the batch, instead of DIR"),
@@ -471,10 +478,10 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		INSTANCE_OPTIONS(o.real),
 		OPT_FLAG("stop", &o.real.has_stop_option, "leaves nothing "
 		    "running in the background", OPT_UNSTORED),
-		OPT("new-address", "A", &b.new_address,
+		OPT("new-address", "A", &b.job.new_address,
 		    "at a new base URL: replay the answers, or buy",
 		    OPT_UNSTORED),
-		OPT_FLAG("ignore-signatures", &b.ignores_signatures,
+		OPT_FLAG("ignore-signatures", &b.match.ignores_signatures,
 		    "keeps the rows whose URLs were only signed anew") };
 	const size_t	 nopts = sizeof(opts) / sizeof(*opts);
 	int		 rc;
@@ -510,7 +517,7 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	b.path = argv[1];
 	o.real.provider = argv[0];
 	o.real.model = b.model;
-	o.real.max_spend = b.max_spend;
+	o.real.max_spend = b.job.max_spend;
 	o.start.out = b.out;
 	o.start.has_dedupe = o.dedupe != NULL;
 	if (is_real && ((rc = needs_proc(cli)) != 0 ||
@@ -520,11 +527,11 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	b.model = o.real.model;
 	o.real.is_final = o.real.has_stop_option || container_ends_with_us();
 	o.real.asks_nothing = o.order.is_yes || o.order.is_dry;
-	buf_init(&b.template, INPUT_BYTES_MAX);
-	buf_init(&b.settings, INPUT_BYTES_MAX);
-	buf_init(&b.token_limit, INPUT_BYTES_MAX);
+	buf_init(&b.request.template, INPUT_BYTES_MAX);
+	buf_init(&b.request.settings, INPUT_BYTES_MAX);
+	buf_init(&b.request.token_limit, INPUT_BYTES_MAX);
 	buf_init(&b.prompt.adapted, INPUT_BYTES_MAX);
-	buf_init(&b.rules, INPUT_BYTES_MAX);
+	buf_init(&b.request.rules, INPUT_BYTES_MAX);
 	buf_init(&b.prompt.schema, INPUT_BYTES_MAX);
 	buf_init(&b.prompt.closed, INPUT_BYTES_MAX);
 	rc = run(&b, &o, is_real);
@@ -532,16 +539,16 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	db_close(cli);
 	instance_leave(&o.real);
 	mem_free(o.kind);
-	mem_free(b.predecessors);
+	mem_free(b.match.predecessors);
 	former_done(&b);
 	encoding_done(&b);
 	rows_done(&b);
 	takes_done(&b);
 	prompt_done(&b.prompt);
-	attach_done(&b.attachments);
-	buf_done(&b.template);
-	buf_done(&b.settings);
-	buf_done(&b.token_limit);
-	buf_done(&b.rules);
+	attach_done(&b.request.attachments);
+	buf_done(&b.request.template);
+	buf_done(&b.request.settings);
+	buf_done(&b.request.token_limit);
+	buf_done(&b.request.rules);
 	return rc;
 }

@@ -20,8 +20,8 @@ enum { EXTRAS = sizeof(extras) / sizeof(extras[0]), SHOWN_MAX = 200,
 static bool
 is_taken(const struct answers *a, size_t count, const char *title)
 {
-	for (size_t i = 0; i < a->batch->ncolumns; i++)
-		if (strcasecmp(a->batch->columns[i], title) == 0)
+	for (size_t i = 0; i < a->batch->sheet.ncolumns; i++)
+		if (strcasecmp(a->batch->sheet.columns[i], title) == 0)
 			return true;
 	for (size_t i = 0; i < count; i++)
 		if (strcmp(a->titles[i], title) == 0)
@@ -71,10 +71,11 @@ answers_done(struct answers *a)
 const char *
 answers_title(const struct answers *a, size_t n)
 {
-	const size_t	 own = a->batch->ncolumns;
+	const size_t	 own = a->batch->sheet.ncolumns;
 	const size_t	 end = own + (a->has_text ? a->count : 0);
 
-	return n < own ? a->batch->columns[n] : n < end ? a->titles[n - own] :
+	return n < own ? a->batch->sheet.columns[n] : n < end ?
+	    a->titles[n - own] :
 	    n == end && a->has_files ? a->file_title : NULL;
 }
 
@@ -82,7 +83,7 @@ answers_title(const struct answers *a, size_t n)
 static char
 delimiter(const struct answers *a)
 {
-	return a->batch->has_semicolons ? ';' : ',';
+	return a->batch->sheet.has_semicolons ? ';' : ',';
 }
 
 int
@@ -152,12 +153,14 @@ put_lines(const struct answers *a, struct jtext own, struct jtext value,
 	jtext_iter_init(&it, own);
 	for (; rc == 0 && jtext_iter_next(&it, NULL, &v); n++)
 		if ((rc = cell_text(v, &cells[n])) == 0 &&
-		    b->columns[n][0] != '\0')
-			rc = put_member(jsonl, b->columns[n], v);
-	for (n = b->ncolumns; rc == 0 && n < b->ncolumns + a->count; n++) {
-		v = field_value(a, value, n - b->ncolumns);
+		    b->sheet.columns[n][0] != '\0')
+			rc = put_member(jsonl, b->sheet.columns[n], v);
+	for (n = b->sheet.ncolumns; rc == 0 && n < b->sheet.ncolumns + a->count;
+	    n++) {
+		v = field_value(a, value, n - b->sheet.ncolumns);
 		if ((rc = cell_text(v, &cells[n])) == 0 && !has_embedding)
-			rc = put_member(jsonl, a->titles[n - b->ncolumns], v);
+			rc = put_member(jsonl, a->titles[n - b->sheet.ncolumns],
+			    v);
 		if (rc == 0 && jtext_type(v) == JTEXT_NUMBER &&
 		    delimiter(a) == ';' && strchr(cells[n], '.') != NULL)
 			*strchr(cells[n], '.') = ',';
@@ -165,7 +168,7 @@ put_lines(const struct answers *a, struct jtext own, struct jtext value,
 	if (rc == 0)
 		rc = sheet_put_delimited(csv, (const char *const *)cells, n,
 		    delimiter(a));
-	for (n = 0; n < b->ncolumns + a->count; n++)
+	for (n = 0; n < b->sheet.ncolumns + a->count; n++)
 		mem_free(cells[n]);
 	return rc;
 }
@@ -237,8 +240,9 @@ int
 answers_read_cells(const struct batch *b, const struct slot *slot, char **line,
     size_t *cap, struct jtext *ret)
 {
-	const ssize_t	 len = fseeko(b->cells, slot->cells_at, SEEK_SET) != 0 ?
-			    -1 : getline(line, cap, b->cells);
+	const ssize_t	 len = fseeko(b->sheet.cells, slot->cells_at,
+			    SEEK_SET) != 0 ? -1 :
+			    getline(line, cap, b->sheet.cells);
 
 	if (len <= 0)
 		return PO_EIO;
@@ -294,7 +298,7 @@ put_own_cells(const struct answers *a, const struct slot *slot,
 {
 	char			*cells[ROW_FIELDS_MAX + 1] = { NULL };
 	char			*line = NULL;
-	const size_t		 count = a->batch->ncolumns;
+	const size_t		 count = a->batch->sheet.ncolumns;
 	struct jtext_iter	 it;
 	struct jtext		 own = { "[]", 2 }, v;
 	size_t			 cap = 0;
@@ -338,14 +342,15 @@ answers_note_inputs(struct batch *b, const struct row *r)
 
 	if (b->nrows > (size_t)b->limit)
 		return;
-	for (size_t n = 0; n < b->ncolumns; n++)
-		count += b->is_input[n];
-	for (size_t n = 0; n < b->ncolumns && count < SHOWN_INPUTS; n++) {
-		const struct field	*f = fill_field(r, b->columns[n],
-					    strlen(b->columns[n]));
+	for (size_t n = 0; n < b->sheet.ncolumns; n++)
+		count += b->sheet.is_input[n];
+	for (size_t n = 0; n < b->sheet.ncolumns && count < SHOWN_INPUTS; n++) {
+		const struct field	*f = fill_field(r, b->sheet.columns[n],
+					    strlen(b->sheet.columns[n]));
 
-		if (!b->is_input[n] && f != NULL && f->use != FIELD_UNUSED) {
-			b->is_input[n] = true;
+		if (!b->sheet.is_input[n] && f != NULL &&
+		    f->use != FIELD_UNUSED) {
+			b->sheet.is_input[n] = true;
 			count++;
 		}
 	}
@@ -377,10 +382,10 @@ show_inputs(const struct answers *a, const struct slot *slot, struct table *t)
 	if (slot != NULL)
 		(void)answers_read_cells(a->batch, slot, &line, &cap, &own);
 	jtext_iter_init(&it, own);
-	for (size_t n = 0; n < a->batch->ncolumns; n++) {
+	for (size_t n = 0; n < a->batch->sheet.ncolumns; n++) {
 		if (!jtext_iter_next(&it, NULL, &v))
 			v = (struct jtext){ NULL, 0 };
-		if (a->batch->is_input[n])
+		if (a->batch->sheet.is_input[n])
 			show_cell(a, v, NULL, t);
 	}
 	free(line);
@@ -413,9 +418,9 @@ answers_show(const struct answers *a, const PGresult *res)
 
 	table_column(t, "ROW", COLUMN_SHRINK);
 	table_column(t, "STATUS", 0);
-	for (size_t n = 0; n < a->batch->ncolumns; n++)
-		if (a->batch->is_input[n]) {
-			titles[count] = term_clean(a->batch->columns[n]);
+	for (size_t n = 0; n < a->batch->sheet.ncolumns; n++)
+		if (a->batch->sheet.is_input[n]) {
+			titles[count] = term_clean(a->batch->sheet.columns[n]);
 			table_column(t, titles[count] != NULL ? titles[count] :
 			    "", COLUMN_SHRINK);
 			count++;

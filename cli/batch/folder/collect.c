@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/batch/match/takes.h"
+#include "cli/batch/batch.h"
 #include "common/mem.h"
 #include "common/mono.h"
 #include "common/process/exitcodes.h"
@@ -56,14 +56,14 @@ int
 collect_begin(struct batch *b)
 {
 	PGresult	*res = db_query(b->cli, "SELECT b.line, " JOB_ROWS
-			    " GROUP BY 1", 1, (const char *[]){ b->job });
+			    " GROUP BY 1", 1, (const char *[]){ b->job.id });
 	struct slot	*s;
 
 	for (int i = 0; i < PQntuples(res); i++)
 		if ((s = find_slot(b, res, i)) != NULL) {
 			s->digest = db_i64(res, i, "digest", 0);
 			s->is_member = true;
-			b->members++;
+			b->job.members++;
 		}
 	PQclear(res);
 	return res != NULL ? 0 : EXIT_CODE_FAILED;
@@ -118,8 +118,9 @@ query_lines(struct collector *c, const char *sql, struct slot *const *slots,
     size_t count)
 {
 	struct batch	*b = c->batch;
-	const char	*params[] = { b->job, NULL, buf_left(&b->rules) > 0 ?
-			    buf_text(&b->rules) : NULL };
+	const char	*params[] = { b->job.id, NULL,
+			    buf_left(&b->request.rules) > 0 ?
+			    buf_text(&b->request.rules) : NULL };
 	PGresult	*res;
 	int		 rc = 0;
 
@@ -204,7 +205,7 @@ find_kept(struct collector *c, const PGresult *res, int i, char **ret_line)
 	struct batch	*b = c->batch;
 	const char	*name = db_text(res, i, "name");
 	const int64_t	 task = db_i64(res, i, "task", 0);
-	const size_t	 len = strlen(b->purged_names);
+	const size_t	 len = strlen(b->folder.purged_names);
 	const int	 restored = contents_restore(c->contents, task, name);
 
 	if (restored < 0)
@@ -214,9 +215,10 @@ find_kept(struct collector *c, const PGresult *res, int i, char **ret_line)
 	if (restored > 0 || (*ret_line != NULL &&
 	    !contents_has_media(c->contents, task)))
 		c->output.is_purged = false;
-	else if (len + strlen(name) + 1 < sizeof(b->purged_names))
-		(void)snprintf(b->purged_names + len, sizeof(b->purged_names) -
-		    len, "%s%s", len > 0 ? "," : "", name);
+	else if (len + strlen(name) + 1 < sizeof(b->folder.purged_names))
+		(void)snprintf(b->folder.purged_names + len,
+		    sizeof(b->folder.purged_names) - len, "%s%s", len > 0 ?
+		    "," : "", name);
 	return 0;
 }
 
@@ -253,18 +255,18 @@ take_row(struct collector *c, const PGresult *res, int i)
 		free(kept);
 		return EXIT_CODE_FAILED;
 	}
-	if (error[0] != '\0' && c->is_last && b->unsaved++ == 0)
+	if (error[0] != '\0' && c->is_last && b->folder.unsaved++ == 0)
 		term_wrap(b->cli, stderr, "payonce batch: ", "  ", error);
-	if (c->output.linked_task != 0 && c->is_last && b->linked++ == 0)
-		b->linked_task = c->output.linked_task;
+	if (c->output.linked_task != 0 && c->is_last && b->folder.linked++ == 0)
+		b->folder.linked_task = c->output.linked_task;
 	s->is_final = error[0] == '\0' &&
 	    strcmp(db_text(res, i, "status"), "SUCCEEDED") == 0;
 	if (s->is_final && c->output.is_purged)
-		b->purged++;
+		b->folder.purged++;
 	else if (s->is_final && is_unusable)
-		b->unusable++;
+		b->folder.unusable++;
 	else if (s->is_final)
-		b->succeeded++;
+		b->folder.succeeded++;
 	s->task = is_unusable ? -db_i64(res, i, "task", 0) : kept != NULL ||
 	    db_text(res, i, "value") != NULL ||
 	    db_text(res, i, "embedding") != NULL ? db_i64(res, i, "task", 0) :
@@ -273,7 +275,7 @@ take_row(struct collector *c, const PGresult *res, int i)
 	c->answers.has_files |= has_media(&c->output) || (is_unusable &&
 	    strncmp(db_text(res, i, "error"), NO_PICTURE,
 	    strlen(NO_PICTURE)) == 0);
-	b->has_truncated |= fill_is_listed("truncated", is_unusable ?
+	b->folder.has_truncated |= fill_is_listed("truncated", is_unusable ?
 	    db_text(res, i, "fault") : "");
 	rc = spool_row(c, s, res, i, kept);
 	free(kept);
@@ -445,7 +447,7 @@ static int
 check_rows(const struct batch *b)
 {
 	PGresult	*res = db_query(b->cli, "SELECT " JOB_ROWS, 1,
-			    (const char *[]){ b->job });
+			    (const char *[]){ b->job.id });
 	int64_t		 digest;
 
 	if (res == NULL)
@@ -460,7 +462,7 @@ check_rows(const struct batch *b)
 	    "for; two files need an --out each, and a new --out buys every row "
 	    "again", "job %s no longer has the rows of %s, so %s is "
 	    "incomplete: another batch replaced some, or they were purged or "
-	    "lost in a failover", b->job, b->path, b->out);
+	    "lost in a failover", b->job.id, b->path, b->out);
 	return EXIT_CODE_FAILED;
 }
 
@@ -537,8 +539,8 @@ collect_finish(struct collector *c)
 	if (rc != 0 || take_due(c) != 0 || check_rows(b) != 0)
 		return EXIT_CODE_FAILED;
 	/* Without any result, only the API can tell. */
-	c->answers.has_files |= b->succeeded + b->unusable + b->purged == 0 &&
-	    prompt_expects_files(b);
+	c->answers.has_files |= b->folder.succeeded + b->folder.unusable +
+	    b->folder.purged == 0 && prompt_expects_files(b);
 	if (write_answers(c) != 0 || (c->answers.has_files &&
 	    (chain_mark(b, c->answers.file_title) != 0 ||
 	    takes_number(b) != 0)))

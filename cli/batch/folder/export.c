@@ -58,9 +58,10 @@ read_plain(const struct export *e, const char *text, char ret[SHEET_NUMBER_MAX])
 	char	*comma;
 
 	if (strlcpy(ret, text, SHEET_NUMBER_MAX) > EXACT_DIGITS + 1 ||
-	    (e->batch->has_semicolons && strchr(ret, '.') != NULL))
+	    (e->batch->sheet.has_semicolons && strchr(ret, '.') != NULL))
 		return false;
-	if (e->batch->has_semicolons && (comma = strchr(ret, ',')) != NULL)
+	if (e->batch->sheet.has_semicolons &&
+	    (comma = strchr(ret, ',')) != NULL)
 		*comma = '.';
 	return num_decimal_check(ret) == 0 && !has_leading_zero(ret) &&
 	    (strchr(ret, '.') != NULL || strlen(ret) < CODE_DIGITS);
@@ -216,14 +217,14 @@ take_row(struct export *e, const struct slot *s)
 		return false;
 	answer = (struct jtext){ e->answer.text, s->len[ANSWERS_JSONL] - 1 };
 	jtext_iter_init(&it, own);
-	for (n = 0; is_ok && n < b->ncolumns; n++)
+	for (n = 0; is_ok && n < b->sheet.ncolumns; n++)
 		is_ok = take_cell(e, s->line, n, jtext_iter_next(&it, NULL,
 		    &v) ? v : (struct jtext){ NULL, 0 }, strsep(&types, ","));
 	for (n = 0; is_ok && e->answers->has_text && n < e->answers->count; n++)
-		is_ok = take_cell(e, s->line, b->ncolumns + n,
+		is_ok = take_cell(e, s->line, b->sheet.ncolumns + n,
 		    jtext_child(answer, e->answers->titles[n]), NULL);
 	return is_ok && (!e->answers->has_files || take_file(e,
-	    b->ncolumns + n));
+	    b->sheet.ncolumns + n));
 }
 
 static bool
@@ -250,10 +251,11 @@ write_book(struct export *e, FILE *out)
 	for (size_t n = 0; n < columns; n++) {
 		e->widths[n] = WIDTH_MIN;
 		widen(e, n, answers_title(e->answers, n));
-		e->is_text[n] = !b->is_delimited || n >= b->ncolumns ||
-		    fill_is_listed(b->text_columns, b->columns[n]);
+		e->is_text[n] = !b->sheet.is_delimited ||
+		    n >= b->sheet.ncolumns ||
+		    fill_is_listed(b->sheet.text_columns, b->sheet.columns[n]);
 	}
-	if (!take_rows(e) || ((e->types = b->types) != NULL &&
+	if (!take_rows(e) || ((e->types = b->sheet.types) != NULL &&
 	    fseeko(e->types, 0, SEEK_SET) != 0) ||
 	    (e->writer = xlsx_writer_new(e->widths, columns)) == NULL)
 		return false;
@@ -271,7 +273,7 @@ export_workbook(struct output *o, const struct answers *a, FILE *spool)
 	FILE		*out;
 	int		 rc;
 
-	if (b->workbook == NULL && !b->wants_workbook &&
+	if (b->sheet.workbook == NULL && !b->folder.wants_workbook &&
 	    faccessat(o->dir, "." NAME ".stamp", F_OK, 0) != 0)
 		return 0;
 	if ((out = output_begin_listing(o)) == NULL)
@@ -283,7 +285,7 @@ export_workbook(struct output *o, const struct answers *a, FILE *spool)
 		rc = output_fail(b);
 		(void)fclose(out);
 	}
-	if ((b->has_workbook = rc == 0) && e.cut > 0)
+	if ((b->folder.has_workbook = rc == 0) && e.cut > 0)
 		cli_fail(b->cli, NULL, "warning: a cell holds %d characters, "
 		    "so " NAME " has only the beginning of a text of line %zu "
 		    "(%zu in all); answers.jsonl has the whole", XLSX_CELL_MAX,

@@ -55,7 +55,7 @@ kept_hash(const struct batch *b, const char *line, size_t len)
 	uint64_t	 h = 1;
 
 	/* Task numbers of another batch may be from another database. */
-	for (const char *s = b->key; *s != '\0'; s++)
+	for (const char *s = b->job.key; *s != '\0'; s++)
 		h = (h ^ (unsigned char)*s) * FNV_PRIME;
 	while (len > 0 && (line[len - 1] == '\n' || line[len - 1] == '\r'))
 		len--;
@@ -198,7 +198,7 @@ index_earlier(struct kept *k, FILE *listing)
 	FILE			*to;
 	bool			 is_paired, is_ok;
 
-	if (!b->is_resumed || fstat(fileno(listing), &answers) != 0 ||
+	if (!b->folder.is_resumed || fstat(fileno(listing), &answers) != 0 ||
 	    fstatat(k->output->dir, "results.csv", &results, 0) != 0 ||
 	    answers.st_mtime > results.st_mtime + COPY_S)
 		return true;
@@ -226,7 +226,7 @@ kept_list_files(const struct kept *k, struct contents *contents)
 	bool		 is_ok = true;
 
 	/* A cell that a spreadsheet would evaluate has a leading apostrophe. */
-	while (k->output->batch->is_resumed && is_open && is_ok &&
+	while (k->output->batch->folder.is_resumed && is_open && is_ok &&
 	    sheet_next(&s) == 1)
 		if (listed_task(&s) > 0 && s.cells[FILES][0] != '\0')
 			is_ok = contents_inherit(contents, listed_task(&s),
@@ -352,7 +352,7 @@ kept_protect(struct kept *k)
 	if (listing != NULL)
 		(void)fclose(listing);
 	if (!is_safe && faccessat(o->dir, "answers.csv", F_OK, 0) == 0)
-		o->batch->has_replaced = true;
+		o->batch->folder.has_replaced = true;
 	return (is_safe || (output_set_aside(o, "answers.csv") &&
 	    output_set_aside(o, LISTING))) && index_slots(k) ? 0 :
 	    output_fail(o->batch);

@@ -100,7 +100,7 @@ output_identify(struct batch *b, const char *dedupe)
 	int	 len;
 
 	(void)snprintf(path, sizeof(path), "%s/" BATCH_MARKER, b->out);
-	if (fd_read_file(path, sizeof(b->key), &saved, NULL) != 0) {
+	if (fd_read_file(path, sizeof(b->job.key), &saved, NULL) != 0) {
 		if (errno != ENOENT || !absolute(b->out, path))
 			return output_fail(b);
 		if (has_files(b->out)) {
@@ -112,18 +112,20 @@ output_identify(struct batch *b, const char *dedupe)
 	}
 	(void)gethostname(host, sizeof(host) - 1);
 	if (dedupe != NULL)
-		len = snprintf(b->key, sizeof(b->key), "batch %s", dedupe);
+		len = snprintf(b->job.key, sizeof(b->job.key), "batch %s",
+		    dedupe);
 	else if (saved != NULL)
-		len = snprintf(b->key, sizeof(b->key), "%s", saved);
+		len = snprintf(b->job.key, sizeof(b->job.key), "%s", saved);
 	else
-		len = snprintf(b->key, sizeof(b->key), "batch %s:%s", host,
-		    path);
-	b->has_dedupe = dedupe != NULL;
-	b->is_resumed = saved != NULL && strcmp(saved, b->key) == 0;
+		len = snprintf(b->job.key, sizeof(b->job.key), "batch %s:%s",
+		    host, path);
+	b->job.has_dedupe = dedupe != NULL;
+	b->folder.is_resumed = saved != NULL && strcmp(saved, b->job.key) == 0;
 	(void)snprintf(path, sizeof(path), "%s/" FORMAT, b->out);
-	b->is_earlier = b->is_resumed && access(path, F_OK) != 0;
+	b->folder.is_earlier = b->folder.is_resumed && access(path, F_OK) != 0;
 	mem_free(saved);
-	return len < (int)sizeof(b->key) ? 0 : cli_usage(b->cli, "--dedupe, "
+	return len < (int)sizeof(b->job.key) ? 0 :
+	    cli_usage(b->cli, "--dedupe, "
 	    "or else the path of --out, must be under 900 bytes");
 }
 
@@ -137,9 +139,9 @@ output_create(struct batch *b)
 int
 output_mark(struct batch *b)
 {
-	return (!b->is_resumed &&
+	return (!b->folder.is_resumed &&
 	    fd_replace_file(b->out, FORMAT, "2\n") != 0) ||
-	    fd_replace_file(b->out, BATCH_MARKER, b->key) != 0 ?
+	    fd_replace_file(b->out, BATCH_MARKER, b->job.key) != 0 ?
 	    output_fail(b) : 0;
 }
 
@@ -529,7 +531,7 @@ keep_edited(const struct output *o, const char *name)
 	(void)snprintf(path, sizeof(path), ".%s.stamp", name);
 	is_ours = read_stamp(o, name, stamp) && has_content(o->dir, path,
 	    &(struct content){ stamp, strlen(stamp), -1 });
-	o->batch->has_replaced |= !is_ours &&
+	o->batch->folder.has_replaced |= !is_ours &&
 	    strcmp(name, "answers.csv") == 0 &&
 	    faccessat(o->dir, name, F_OK, 0) == 0;
 	if ((!is_ours && !output_set_aside(o, name)) ||

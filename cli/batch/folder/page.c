@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "cli/advice/again.h"
-#include "cli/batch/match/takes.h"
+#include "cli/batch/batch.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/text.h"
@@ -140,7 +140,8 @@ put_head(struct page *p, const char *folder)
 	char			 count[96];
 
 	(void)snprintf(count, sizeof(count), "%zu of %zu row%s a result",
-	    b->succeeded, b->members, b->members == 1 ? " has" : "s have");
+	    b->folder.succeeded, b->job.members, b->job.members == 1 ? " has" :
+	    "s have");
 	put(p, "<!DOCTYPE html>\n<html lang=en><head><meta charset=utf-8>"
 	    "<meta name=viewport content=\"width=device-width, "
 	    "initial-scale=1\"><title>%t</title><link rel=icon href=\"data:,\">"
@@ -169,10 +170,12 @@ page_begin(struct output *o, struct page **ret)
 	char		 path[PATH_MAX];
 	struct page	*p;
 
-	(void)strlcpy(b->page, "index.html", sizeof(b->page));
-	for (int n = 2; !is_replaceable(o, b->page) && n < 1000; n++)
-		(void)snprintf(b->page, sizeof(b->page), "index_%d.html", n);
-	if (!is_replaceable(o, b->page) || realpath(b->out, path) == NULL ||
+	(void)strlcpy(b->folder.page, "index.html", sizeof(b->folder.page));
+	for (int n = 2; !is_replaceable(o, b->folder.page) && n < 1000; n++)
+		(void)snprintf(b->folder.page, sizeof(b->folder.page),
+		    "index_%d.html", n);
+	if (!is_replaceable(o, b->folder.page) ||
+	    realpath(b->out, path) == NULL ||
 	    (p = mem_alloc(sizeof(*p))) == NULL)
 		return output_fail(b);
 	*p = (struct page){ .output = o, .digest = SHEET_DIGEST };
@@ -209,8 +212,8 @@ put_cells(struct page *p, const struct slot *s, const char *name)
 		if ((is_cut = strlen(text) > CELL_BYTES))
 			text[text_valid_len(text, CELL_BYTES)] = '\0';
 		if (*text != '\0' && strcmp(text, name) != 0)
-			put(p, "<dt>%t<dd dir=auto>%t%t", b->columns[n], text,
-			    is_cut ? "…" : "");
+			put(p, "<dt>%t<dd dir=auto>%t%t", b->sheet.columns[n],
+			    text, is_cut ? "…" : "");
 		mem_free(text);
 	}
 	put(p, "</dl>");
@@ -325,7 +328,8 @@ page_end(struct page *p, bool is_whole)
 	p->has_failed |= fprintf(p->file, TRAILER,
 	    (unsigned long long)p->digest) < 0;
 	if (is_whole && !p->has_failed)
-		rc = output_end_listing(p->output, p->file, b->page, false);
+		rc = output_end_listing(p->output, p->file, b->folder.page,
+		    false);
 	else {
 		if (is_whole)
 			(void)output_fail(b);

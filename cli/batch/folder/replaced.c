@@ -15,8 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/batch/batch.h"
 #include "cli/batch/folder/tree.h"
-#include "cli/batch/match/takes.h"
 #include "common/mem.h"
 #include "common/sha256.h"
 
@@ -171,7 +171,8 @@ replaced_remove_copies(struct output *o, const struct contents *contents)
 	 * Once the directory has an index, such a file is the user's own copy.
 	 */
 	is_ok = list_spares(o, REPLACED, "+([0-9])-!(answers.*)", &list) &&
-	    (o->batch->name_column == NULL || contents_had_index(contents) ||
+	    (o->batch->sheet.name_column == NULL ||
+	    contents_had_index(contents) ||
 	    list_spares(o, "", ROW_NUMBER "[.~]*", &list));
 	if (is_ok && buf_left(&list) > 0) {
 		all.v = (void *)list.data;

@@ -31,14 +31,14 @@ execute(const struct batch *b, const char *sql, const char *param)
 static bool
 is_watched(const struct batch *b)
 {
-	return b->real != NULL && b->vendor_hours == 0;
+	return b->real != NULL && b->job.vendor_hours == 0;
 }
 
 int
 futile_begin(struct batch *b)
 {
 	return !is_watched(b) ? 0 :
-	    execute(b, "SELECT payonce.first_rows_begin($1)", b->job);
+	    execute(b, "SELECT payonce.first_rows_begin($1)", b->job.id);
 }
 
 int
@@ -50,9 +50,10 @@ futile_check(struct batch *b, const struct progress *p)
 	    (p->failed == 0 && strcmp(p->errors, "[]") == 0))
 		return 0;
 	if ((res = db_query(b->cli, "SELECT payonce.batch_stopper($1)", 1,
-	    (const char *[]){ b->job })) == NULL)
+	    (const char *[]){ b->job.id })) == NULL)
 		return EXIT_CODE_FAILED;
-	(void)strlcpy(b->stopper, PQgetvalue(res, 0, 0), sizeof(b->stopper));
+	(void)strlcpy(b->job.stopper, PQgetvalue(res, 0, 0),
+	    sizeof(b->job.stopper));
 	PQclear(res);
 	return 0;
 }
@@ -62,7 +63,7 @@ futile_trim(const struct batch *b, struct progress *p)
 {
 	char	*wait = strstr(p->counts, " done,");
 
-	if (b->stopper[0] == '\0' || b->cli->is_json)
+	if (b->job.stopper[0] == '\0' || b->cli->is_json)
 		return;
 	if (wait != NULL)
 		wait[strlen(" done")] = '\0';
@@ -73,8 +74,9 @@ futile_trim(const struct batch *b, struct progress *p)
 static PGresult *
 read_stopper(const struct batch *b)
 {
-	return b->stopper[0] == '\0' ? NULL : db_query(b->cli, stopper_sql, 1,
-	    (const char *[]){ b->stopper });
+	return b->job.stopper[0] == '\0' ? NULL :
+	    db_query(b->cli, stopper_sql, 1,
+	    (const char *[]){ b->job.stopper });
 }
 
 /* Rows that may have been billed are explained like any that have failed. */
@@ -117,10 +119,10 @@ futile_end(struct batch *b)
 {
 	if (!is_watched(b))
 		return 0;
-	if (b->stopper[0] != '\0' && execute(b, "SELECT count(*) FROM "
+	if (b->job.stopper[0] != '\0' && execute(b, "SELECT count(*) FROM "
 	    "payonce.retry_tasks(payonce.refused_like($1), 'payonce batch', "
-	    "'it was refused at no cost')", b->stopper) != 0)
+	    "'it was refused at no cost')", b->job.stopper) != 0)
 		return EXIT_CODE_FAILED;
 	return execute(b, "DELETE FROM payonce.first_rows WHERE job_id = $1",
-	    b->job);
+	    b->job.id);
 }

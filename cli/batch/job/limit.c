@@ -18,11 +18,12 @@
 int
 limit_parse(struct batch *b, const char *word)
 {
-	if (word == NULL || (b->drops_max_spend = strcmp(word, "none") == 0))
+	if (word == NULL ||
+	    (b->job.drops_max_spend = strcmp(word, "none") == 0))
 		return 0;
 	if (word[0] == '-' || num_decimal_check(word) != 0 ||
-	    strlcpy(b->max_spend, word, sizeof(b->max_spend)) >=
-	    sizeof(b->max_spend))
+	    strlcpy(b->job.max_spend, word, sizeof(b->job.max_spend)) >=
+	    sizeof(b->job.max_spend))
 		return cli_usage(b->cli, "--max-spend takes an amount in USD "
 		    "such as 2.50, or none");
 	return 0;
@@ -75,7 +76,7 @@ print_max_spend(const struct batch *b, enum bounds_class weakest, FILE *out)
 {
 	char	 money[64];
 
-	words_price(b->max_spend, "USD", money, sizeof(money));
+	words_price(b->job.max_spend, "USD", money, sizeof(money));
 	if (money[0] == '\0')
 		return;
 	(void)fprintf(out, "%s %s over all starts of this batch (--max-spend)"
@@ -91,15 +92,15 @@ limit_plan(struct batch *b, const struct quote *q, FILE *out)
 	PGresult	*res;
 	struct bounds	 bounds;
 
-	if (b->max_spend[0] == '\0' && !b->drops_max_spend &&
-	    b->job[0] != '\0') {
+	if (b->job.max_spend[0] == '\0' && !b->job.drops_max_spend &&
+	    b->job.id[0] != '\0') {
 		if ((res = db_query(b->cli, "SELECT hard FROM payonce.budget "
 		    "WHERE name = payonce.batch_limit_name($1)", 1,
-		    (const char *[]){ b->job })) == NULL)
+		    (const char *[]){ b->job.id })) == NULL)
 			return EXIT_CODE_FAILED;
 		if (PQntuples(res) > 0)
-			(void)strlcpy(b->max_spend, PQgetvalue(res, 0, 0),
-			    sizeof(b->max_spend));
+			(void)strlcpy(b->job.max_spend, PQgetvalue(res, 0, 0),
+			    sizeof(b->job.max_spend));
 		PQclear(res);
 	}
 	if (bounds_read(b, &bounds) != 0)
@@ -115,11 +116,11 @@ limit_set(struct batch *b)
 {
 	PGresult	*res;
 
-	if (b->max_spend[0] == '\0' && !b->drops_max_spend)
+	if (b->job.max_spend[0] == '\0' && !b->job.drops_max_spend)
 		return 0;
 	if ((res = db_query(b->cli, "SELECT payonce.batch_limit($1, "
 	    "nullif($2, '')::numeric)", 2,
-	    (const char *[]){ b->job, b->max_spend })) == NULL)
+	    (const char *[]){ b->job.id, b->job.max_spend })) == NULL)
 		return EXIT_CODE_FAILED;
 	PQclear(res);
 	return 0;
@@ -131,12 +132,12 @@ limit_is_reached(struct batch *b, const struct progress *p)
 {
 	PGresult	*res = !p->awaits_budget ? NULL :
 			    db_query(b->cli, sql_batch_at_limit, 1,
-			    (const char *[]){ b->job });
+			    (const char *[]){ b->job.id });
 	const bool	 is_final = PQntuples(res) > 0;
 
-	b->is_at_limit = is_final && db_bool(res, 0, "is_own");
+	b->job.is_at_limit = is_final && db_bool(res, 0, "is_own");
 	PQclear(res);
-	return b->is_at_limit || (is_final && b->real != NULL);
+	return b->job.is_at_limit || (is_final && b->real != NULL);
 }
 
 /* A batch never changes the runs' settings, so only a run can raise these. */
@@ -227,10 +228,11 @@ explain(const struct batch *b, bool is_waiting)
 	PGresult		*res;
 	bool			 is_found, is_held, is_full;
 
-	if (buf_left(&b->token_limit) == 0)
+	if (buf_left(&b->request.token_limit) == 0)
 		json_copy(prompt_limit_name(b), member, sizeof(member));
-	res = db_query(b->cli, sql_batch_obstacle, 2, (const char *[]){ b->job,
-	    member[0] != '\0' && !is_waiting ? member : NULL });
+	res = db_query(b->cli, sql_batch_obstacle, 2,
+	    (const char *[]){ b->job.id, member[0] != '\0' && !is_waiting ?
+	    member : NULL });
 	text = PQntuples(res) > 0 ? db_text(res, 0, "report") : NULL;
 	buf_init(&report, INPUT_BYTES_MAX);
 	is_found = text != NULL &&
@@ -259,12 +261,12 @@ limit_explain_wait(const struct batch *b)
 void
 limit_advise(const struct batch *b, const struct progress *p)
 {
-	if (b->is_at_limit)
+	if (b->job.is_at_limit)
 		(void)printf("--max-spend %s has left %lld of the rows "
-		    "unbought.\n", b->max_spend, (long long)p->open);
+		    "unbought.\n", b->job.max_spend, (long long)p->open);
 	if (p->open > 0)
 		(void)explain(b, false);
-	if (b->is_at_limit)
+	if (b->job.is_at_limit)
 		advise("To remove the limit", "--max-spend none",
 		    "--max-spend");
 }

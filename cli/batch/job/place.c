@@ -24,7 +24,7 @@ place_record(struct batch *b)
 	command = stored_format();
 	res = db_query(b->cli, "UPDATE payonce.job SET out_path = $2, "
 	    "command = $3 WHERE id = $1", 3,
-	    (const char *[]){ b->job, path, command });
+	    (const char *[]){ b->job.id, path, command });
 	stored_note(b->out, command != NULL);
 	mem_free(command);
 	if (res == NULL)
@@ -39,10 +39,10 @@ place_report(struct batch *b, FILE *out)
 	PGresult	*res;
 	char		*text;
 
-	if (b->is_resumed || b->has_dedupe || b->job[0] == '\0' ||
+	if (b->folder.is_resumed || b->job.has_dedupe || b->job.id[0] == '\0' ||
 	    (res = db_query(b->cli, "SELECT created_at::date AS day FROM "
 	    "payonce.job WHERE id = $1", 1,
-	    (const char *[]){ b->job })) == NULL)
+	    (const char *[]){ b->job.id })) == NULL)
 		return;
 	text = mem_printf("%s is a new folder, but it continues the batch of "
 	    "%s that had this path and was moved or deleted. They share their "

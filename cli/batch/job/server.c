@@ -31,9 +31,9 @@ query(struct batch *b, const char *sql)
 	char				 headers[ACCOUNT_DIGEST_SIZE];
 
 	if (p != NULL && provider_digest_account(p->desc, headers) == 0)
-		return db_query(b->cli, sql, 5, (const char *[]){ b->job,
+		return db_query(b->cli, sql, 5, (const char *[]){ b->job.id,
 		    b->real->provider, provider_base(p->provider),
-		    b->new_address, headers });
+		    b->job.new_address, headers });
 	cli_fail(b->cli, "run this command again", "the instance no longer "
 	    "serves %s", b->real->provider);
 	return NULL;
@@ -98,7 +98,7 @@ server_check(struct batch *b)
 	PGresult	*res;
 	int		 rc = 0;
 
-	if (b->real == NULL || b->job[0] == '\0')
+	if (b->real == NULL || b->job.id[0] == '\0')
 		return 0;
 	if ((res = query(b, check_sql)) == NULL)
 		return EXIT_CODE_FAILED;
@@ -130,11 +130,11 @@ server_resume(struct batch *b)
 int
 server_parse(const struct batch *b, bool is_real)
 {
-	if (b->new_address == NULL)
+	if (b->job.new_address == NULL)
 		return 0;
 	if (!is_real)
 		return cli_usage(b->cli, "--new-address needs --real-money");
-	return strcmp(b->new_address, "replay") == 0 ||
-	    strcmp(b->new_address, "buy") == 0 ? 0 :
+	return strcmp(b->job.new_address, "replay") == 0 ||
+	    strcmp(b->job.new_address, "buy") == 0 ? 0 :
 	    cli_usage(b->cli, "--new-address takes replay or buy");
 }

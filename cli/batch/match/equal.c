@@ -169,7 +169,7 @@ equal_hash_name(const char *name)
 int
 equal_renumber(struct batch *b)
 {
-	const char	*job = b->job;
+	const char	*job = b->job.id;
 	struct history	 h = { .count = 0 };
 	PGresult	*res;
 	bool		 is_ok = true;

@@ -42,7 +42,7 @@ struct former {
 static bool
 take_row(struct batch *b, struct jtext body, enum reading reading)
 {
-	struct former		*f = b->former;
+	struct former		*f = b->match.former;
 	const struct slot	*s = rows_find(b, (int64_t)f->row.line);
 	char			 name[ROW_NAME_MAX + 1] = "";
 	struct jtext		 value;
@@ -62,14 +62,15 @@ take_row(struct batch *b, struct jtext body, enum reading reading)
 	if (name[0] != '\0' && (buf_puts(&f->identity, ",\"identity\":") != 0 ||
 	    text_put_json(&f->identity, name, strlen(name)) != 0))
 		return false;
-	if (b->has_steps)
+	if (b->request.has_steps)
 		value = jtext_child(value, "steps");
 	f->variants[s - b->slots][reading] = (struct variant){
 	    ftello(f->spool) + 1, hash, name[0] == '\0' };
 	return fprintf(f->spool, "\"format\":%d%s,\"%s\":%.*s}\n",
 	    reading == BY_0_6 ? FORMAT_0_6 :
 	    reading == BY_0_5 ? FORMAT_0_5 : FORMAT_0_4, buf_text(&f->identity),
-	    b->has_steps ? "steps" : "input", (int)value.len, value.at) > 0;
+	    b->request.has_steps ? "steps" : "input", (int)value.len,
+	    value.at) > 0;
 }
 
 static int
@@ -82,7 +83,7 @@ fail(const struct batch *b)
 static int
 read_sheet(struct batch *b, FILE *file, enum reading reading)
 {
-	struct row	*row = &b->former->row;
+	struct row	*row = &b->match.former->row;
 	struct sheet	 s;
 	bool		 is_ok = true;
 	int		 rc;
@@ -108,7 +109,7 @@ read_sheet(struct batch *b, FILE *file, enum reading reading)
 static int
 read_json_lines(struct batch *b, FILE *file, enum reading reading)
 {
-	struct row	*row = &b->former->row;
+	struct row	*row = &b->match.former->row;
 	struct buf	 clean;
 	struct jtext	 body;
 	char		*line = NULL;
@@ -144,7 +145,7 @@ static int
 read_text(struct batch *b)
 {
 	char	 error[DECODE_ERROR_MAX];
-	FILE	*file = decode_file(b->snapshot, NULL, error);
+	FILE	*file = decode_file(b->sheet.snapshot, NULL, error);
 
 	if (file == NULL)	/* they refused it too */
 		return 0;
@@ -167,7 +168,7 @@ read_workbook(struct batch *b, int64_t format)
 static int64_t
 find_oldest_format(struct batch *b)
 {
-	const char	*job = b->job;
+	const char	*job = b->job.id;
 	PGresult	*res = db_query(b->cli, "SELECT min(coalesce("
 	    "b.row_format, 1)) AS format FROM payonce.generation_task t LEFT "
 	    "JOIN payonce.batch_task b ON b.task_id = t.id WHERE t.job_id = $1 "
@@ -184,21 +185,23 @@ read_again(struct batch *b)
 {
 	struct prompt	*p = &b->prompt;
 	char		*text = p->text, *system = p->system;
-	const struct buf template = b->template;
-	const int64_t	 format = b->workbook != NULL || b->encoding != NULL ?
-			    find_oldest_format(b) : ROW_FORMAT;
+	const struct buf template = b->request.template;
+	const int64_t	 format = b->sheet.workbook != NULL ||
+			    b->sheet.encoding != NULL ? find_oldest_format(b) :
+			    ROW_FORMAT;
 	int		 rc;
 
 	if (format < 0 || format > FORMAT_0_5)
 		return format < 0 ? EXIT_CODE_FAILED : 0;
-	if (b->encoding != NULL) {
+	if (b->sheet.encoding != NULL) {
 		p->text = p->former_text;
 		p->system = p->former_system;
 	}
-	if (buf_left(&b->former_template) > 0)
-		b->template = b->former_template;
-	rc = b->workbook != NULL ? read_workbook(b, format) : read_text(b);
-	b->template = template;
+	if (buf_left(&b->request.former_template) > 0)
+		b->request.template = b->request.former_template;
+	rc = b->sheet.workbook != NULL ? read_workbook(b, format) :
+	    read_text(b);
+	b->request.template = template;
 	p->text = text;
 	p->system = system;
 	return rc;
@@ -208,13 +211,13 @@ read_again(struct batch *b)
 static int
 read_escaped(struct batch *b)
 {
-	FILE		*file = b->escaped;
+	FILE		*file = b->sheet.escaped;
 	const int64_t	 format = file != NULL ? find_oldest_format(b) :
 			    ROW_FORMAT;
 
 	if (file == NULL || format < 0 || format > FORMAT_0_6)
 		return format < 0 ? EXIT_CODE_FAILED : 0;
-	b->escaped = NULL;
+	b->sheet.escaped = NULL;
 	rewind(file);
 	return read_json_lines(b, file, BY_0_6);
 }
@@ -222,7 +225,7 @@ read_escaped(struct batch *b)
 static bool
 take_sources(struct batch *b)
 {
-	struct former	*f = b->former;
+	struct former	*f = b->match.former;
 
 	for (size_t i = 0; i < b->nrows; i++) {
 		const struct slot	*s = &b->slots[i];
@@ -280,12 +283,13 @@ renumber(struct batch *b)
 			struct slot	*s = &b->slots[i];
 
 			if (s->number > 0 &&
-			    same_since(b->former, i) == reading &&
+			    same_since(b->match.former, i) == reading &&
 			    !next_number(b, s->print, READINGS, &s->number))
 				return false;
 		}
 		for (size_t i = 0; reading < READINGS && i < b->nrows; i++) {
-			struct variant	*v = &b->former->variants[i][reading];
+			struct variant	*v =
+			    &b->match.former->variants[i][reading];
 
 			if (v->number > 0 &&
 			    !next_number(b, v->hash, reading, &v->number))
@@ -300,16 +304,16 @@ former_read(struct batch *b)
 {
 	struct former	*f;
 
-	if (b->job[0] == '\0')
+	if (b->job.id[0] == '\0')
 		return 0;
-	if ((f = b->former = mem_alloc(sizeof(*f))) == NULL ||
+	if ((f = b->match.former = mem_alloc(sizeof(*f))) == NULL ||
 	    (f->variants = mem_array(b->nrows, sizeof(*f->variants))) == NULL ||
 	    (f->spool = tmpfile()) == NULL)
 		return fail(b);
 	buf_init(&f->input, INPUT_BYTES_MAX);
 	buf_init(&f->identity, 8 * ROW_NAME_MAX);
 	/* The rows of those releases belong to the batch's first server. */
-	if (source_match(b) != 0 || (b->salt == 0 &&
+	if (source_match(b) != 0 || (b->match.salt == 0 &&
 	    (read_again(b) != 0 || read_escaped(b) != 0)))
 		return EXIT_CODE_FAILED;
 	if (!take_sources(b))
@@ -323,7 +327,7 @@ former_read(struct batch *b)
 int
 former_put(const struct batch *b, size_t row, struct buf *out)
 {
-	const struct former	*f = b->former;
+	const struct former	*f = b->match.former;
 	char			*line = NULL;
 	size_t			 cap = 0, count = 0;
 	int			 rc = 0;
@@ -349,7 +353,7 @@ former_put(const struct batch *b, size_t row, struct buf *out)
 	}
 	free(line);
 	return rc != 0 || count == 0 ? rc : buf_printf(out, "],%s",
-	    b->redoes_misread ? "\"redo_misread\":true," : "");
+	    b->match.redoes_misread ? "\"redo_misread\":true," : "");
 }
 
 int
@@ -358,7 +362,7 @@ former_find(struct batch *b, const char *const *params)
 	PGresult	*res;
 	struct slot	*s;
 
-	if (b->former == NULL)
+	if (b->match.former == NULL)
 		return 0;
 	res = db_query(b->cli, "SELECT r->>'line' AS line, r->>'name' AS name "
 	    "FROM json_array_elements($2::json) r WHERE payonce.batch_misread("
@@ -366,7 +370,7 @@ former_find(struct batch *b, const char *const *params)
 	for (int i = 0; i < PQntuples(res); i++) {
 		if ((s = rows_find(b, db_i64(res, i, "line", 0))) == NULL)
 			continue;
-		b->misread += !s->is_misread;
+		b->match.misread += !s->is_misread;
 		s->is_misread = true;
 	}
 	PQclear(res);
@@ -387,8 +391,8 @@ former_report(const struct batch *b, FILE *out)
 	if (listed == 0 || (text = mem_printf("line %s%s: an earlier release "
 	    "sent other values than the cells have (%zu in all, marked in "
 	    "results.csv); %s--redo-misread buys these rows again", lines,
-	    listed < b->misread ? " and more" : "", b->misread,
-	    b->misfit != NULL ? "with --encoding, " : "")) == NULL)
+	    listed < b->match.misread ? " and more" : "", b->match.misread,
+	    b->sheet.misfit != NULL ? "with --encoding, " : "")) == NULL)
 		return;
 	term_wrap(b->cli, out, "misread ", "        ", text);
 	mem_free(text);
@@ -397,7 +401,7 @@ former_report(const struct batch *b, FILE *out)
 void
 former_done(struct batch *b)
 {
-	struct former	*f = b->former;
+	struct former	*f = b->match.former;
 
 	if (f == NULL)
 		return;
@@ -407,5 +411,5 @@ former_done(struct batch *b)
 	buf_done(&f->identity);
 	mem_free(f->variants);
 	mem_free(f);
-	b->former = NULL;
+	b->match.former = NULL;
 }

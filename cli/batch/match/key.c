@@ -34,7 +34,7 @@ key_see(struct batch *b, const char *key, size_t line)
 	if (s != NULL) {
 		memcpy(s->key, key, strlen(key));
 		s->line = line;
-		node = tsearch(s, &b->seen, compare_seen);
+		node = tsearch(s, &b->match.seen, compare_seen);
 	}
 	if (node == NULL || *node != s)
 		mem_free(s);
@@ -90,13 +90,13 @@ hash_value(struct jtext v, uint64_t seed, bool has_names, struct buf *scratch)
 uint64_t
 key_hash(struct batch *b, struct jtext input)
 {
-	return hash_value(input, 1, false, &b->filled);
+	return hash_value(input, 1, false, &b->request.filled);
 }
 
 uint64_t
 key_hash_named(struct batch *b, struct jtext input)
 {
-	return hash_value(input, 1, true, &b->filled);
+	return hash_value(input, 1, true, &b->request.filled);
 }
 
 uint64_t
@@ -121,12 +121,12 @@ key_count(struct batch *b, uint64_t hash, int counter)
 void
 key_find_name(const struct batch *b, struct row *r, const char *usual)
 {
-	const char	*wanted = b->name_column != NULL ? b->name_column :
-			    usual;
+	const char	*wanted = b->sheet.name_column != NULL ?
+			    b->sheet.name_column : usual;
 
 	r->name = fill_field(r, wanted, strlen(wanted));
 	/* A sheet of text often has a column of people's names. */
-	if (b->name_column == NULL && b->prompt.text != NULL &&
+	if (b->sheet.name_column == NULL && b->prompt.text != NULL &&
 	    r->name != NULL && (r->name->text[0] == '\0' ||
 	    strlen(r->name->text) > ROW_NAME_MAX - 20))
 		r->name = NULL;
@@ -150,7 +150,7 @@ int
 key_build(struct batch *b, struct row *r, struct jtext body,
     const struct jtext *keyed, struct buf *out)
 {
-	struct buf	*filled = &b->filled;
+	struct buf	*filled = &b->request.filled;
 	int		 rc;
 
 	(void)strlcpy(r->error, "the input exceeds 16 MB", sizeof(r->error));
@@ -164,12 +164,15 @@ key_build(struct batch *b, struct row *r, struct jtext body,
 		rc = prompt_fill(b, r, keyed, filled);
 	else
 		rc = fill_row(b, r, filled);
-	if (rc != 0 || (rc = settings_apply(b, &b->settings, r, filled)) != 0 ||
+	if (rc != 0 ||
+	    (rc = settings_apply(b, &b->request.settings, r, filled)) != 0 ||
 	    (keyed != NULL &&
-	    (rc = settings_apply(b, &b->token_limit, r, filled)) != 0))
+	    (rc = settings_apply(b, &b->request.token_limit, r, filled)) != 0))
 		return rc;
-	if ((rc = attach_rewrite(&b->attachments, jtext_of(filled), out)) != 0)
-		(void)strlcpy(r->error, b->attachments.error, sizeof(r->error));
+	if ((rc = attach_rewrite(&b->request.attachments, jtext_of(filled),
+	    out)) != 0)
+		(void)strlcpy(r->error, b->request.attachments.error,
+		    sizeof(r->error));
 	return rc;
 }
 

@@ -68,10 +68,10 @@ model_find_predecessors(struct batch *b)
 	PGresult	*res;
 	int		 rc;
 
-	if (b->job[0] == '\0' || b->kind == NULL || model == NULL)
+	if (b->job.id[0] == '\0' || b->kind == NULL || model == NULL)
 		return 0;
 	if ((res = db_query(b->cli, others_sql, 3,
-	    (const char *[]){ b->job, b->kind, model })) == NULL)
+	    (const char *[]){ b->job.id, b->kind, model })) == NULL)
 		return EXIT_CODE_FAILED;
 	buf_init(&list, INPUT_BYTES_MAX);
 	rc = buf_puts(&list, "");
@@ -86,7 +86,7 @@ model_find_predecessors(struct batch *b)
 	}
 	/* Even an empty list keeps what the rows have inherited before. */
 	if (rc != 0 || (PQntuples(res) > 0 &&
-	    (b->predecessors = mem_strdup(buf_text(&list))) == NULL)) {
+	    (b->match.predecessors = mem_strdup(buf_text(&list))) == NULL)) {
 		cli_fail(b->cli, NULL, "out of memory");
 		rc = EXIT_CODE_FAILED;
 	}
@@ -99,8 +99,8 @@ model_find_predecessors(struct batch *b)
 int
 model_put_predecessors(const struct batch *b, struct buf *out)
 {
-	return b->predecessors == NULL ? 0 :
-	    buf_printf(out, "\"predecessors\":[%s],", b->predecessors);
+	return b->match.predecessors == NULL ? 0 :
+	    buf_printf(out, "\"predecessors\":[%s],", b->match.predecessors);
 }
 
 static void
@@ -158,9 +158,10 @@ report_predecessors(const struct batch *b, FILE *out)
 {
 	char	*text;
 
-	if (b->predecessors == NULL || b->predecessors[0] == '\0' ||
+	if (b->match.predecessors == NULL || b->match.predecessors[0] == '\0' ||
 	    (text = mem_printf("the rows that %s has finished are kept; --redo "
-	    "buys one again, and another --out all", b->predecessors)) == NULL)
+	    "buys one again, and another --out all",
+	    b->match.predecessors)) == NULL)
 		return;
 	term_wrap(b->cli, out, "kept    ", "        ", text);
 	mem_free(text);
@@ -179,7 +180,7 @@ model_report(struct batch *b, bool is_quoted, FILE *out)
 		return 0;
 	}
 	res = db_query(b->cli, first_sql, 4,
-	    (const char *[]){ b->kind, b->model, row, b->job });
+	    (const char *[]){ b->kind, b->model, row, b->job.id });
 	free(row);
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
@@ -205,7 +206,7 @@ model_advise(struct batch *b)
 	    PQstatus(b->cli->db) != CONNECTION_OK)
 		return;
 	res = db_try(b->cli, refused_sql, 2,
-	    (const char *[]){ b->job, b->kind });
+	    (const char *[]){ b->job.id, b->kind });
 	if (PQntuples(res) > 0)
 		find_end(b, res, &r);
 	if (r.has_ended && r.successor[0] != '\0') {

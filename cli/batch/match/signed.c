@@ -29,9 +29,9 @@ signed_put_row(struct batch *b, const char *keyed, const char *name)
 		if (count != NULL)
 			(void)fprintf(b->rows, "\"unsigned\":\"%lld/%zu\",%s",
 			    (long long)source_stored_print(b, print), ++*count,
-			    b->ignores_signatures ? "\"any_signature\":true," :
-			    "");
-		b->has_signed_urls = true;
+			    b->match.ignores_signatures ?
+			    "\"any_signature\":true," : "");
+		b->match.has_signed_urls = true;
 	}
 	buf_done(&bare);
 	return rc;
@@ -55,7 +55,8 @@ signed_report(struct batch *b, FILE *out)
 {
 	int64_t	 count = 0;
 
-	if (!b->has_signed_urls || b->ignores_signatures || b->job[0] == '\0')
+	if (!b->match.has_signed_urls || b->match.ignores_signatures ||
+	    b->job.id[0] == '\0')
 		return 0;
 	if (batch_send_rows(b, count_chunk, &count) != 0)
 		return EXIT_CODE_FAILED;

@@ -37,23 +37,26 @@ source_take_options(struct batch *b, const char *fields,
     const char *const *settings)
 {
 	const char *const	 options[][2] = {
-		{ "template", buf_text(&b->template) },
+		{ "template", buf_text(&b->request.template) },
 		{ "prompt", b->prompt.text }, { "system", b->prompt.system },
 		{ "fields", fields }, { "schema", fields != NULL ? NULL :
 		    buf_text(&b->prompt.schema) },
-		{ "name", b->name_column }, { "text", b->text_columns },
-		{ "attach", b->attach_columns },
-		{ "ignore", b->ignored_columns }, { "encoding", b->encoding }
+		{ "name", b->sheet.name_column },
+		    { "text", b->sheet.text_columns },
+		{ "attach", b->sheet.attach_columns },
+		{ "ignore", b->sheet.ignored_columns },
+		    { "encoding", b->sheet.encoding }
 	};
 
-	b->target = add_option(add_option(SHEET_DIGEST, "kind", b->kind),
+	b->match.target = add_option(add_option(SHEET_DIGEST, "kind", b->kind),
 	    "model", b->model);
-	b->options = b->target;
+	b->match.options = b->match.target;
 	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
-		b->options = add_option(b->options, options[i][0],
+		b->match.options = add_option(b->match.options, options[i][0],
 		    options[i][1]);
 	for (; *settings != NULL; settings++)
-		b->options = add_option(b->options, "set", *settings);
+		b->match.options = add_option(b->match.options, "set",
+		    *settings);
 }
 
 void
@@ -69,7 +72,8 @@ source_take_row(const struct batch *b, struct slot *s,
 		    strnlen(input, CHECKSUM_LEN));
 	}
 	s->source.values = sheet_digest_number(sheet_digest_number(
-	    sheet_digest_number(b->options, header.values), row.values), files);
+	    sheet_digest_number(b->match.options, header.values), row.values),
+	    files);
 	s->source.formats = row.formats;
 }
 
@@ -78,17 +82,17 @@ source_take_salt(struct batch *b, const char *salt)
 {
 	if (salt[0] == '\0')
 		return;
-	b->salt = add_option(SHEET_DIGEST, "salt", salt);
-	b->target ^= b->salt;
+	b->match.salt = add_option(SHEET_DIGEST, "salt", salt);
+	b->match.target ^= b->match.salt;
 	for (size_t i = 0; i < b->nrows; i++)
-		b->slots[i].source.values ^= b->salt;
+		b->slots[i].source.values ^= b->match.salt;
 }
 
 /* A key also depends on the kind and the model.  This is its own inverse. */
 int64_t
 source_stored_print(const struct batch *b, uint64_t print)
 {
-	return (int64_t)(print ^ b->target);
+	return (int64_t)(print ^ b->match.target);
 }
 
 static int64_t
@@ -96,7 +100,7 @@ digest_templates(const struct batch *b)
 {
 	const struct jtext	 own = b->prompt.text == NULL ?
 	    (struct jtext){ NULL, 0 } :
-	    jtext_child(jtext_of(&b->rules), "own_prompt");
+	    jtext_child(jtext_of(&b->request.rules), "own_prompt");
 
 	return own.at == NULL ? 0 :
 	    (int64_t)sheet_digest(SHEET_DIGEST, own.at, own.len);
@@ -110,9 +114,9 @@ source_put(const struct batch *b, size_t row, struct buf *out)
 
 	if (s->number > 0)
 		rc = buf_printf(out, "\"identity\":\"/%u\",", s->number);
-	if (rc == 0 && b->salt != 0)
+	if (rc == 0 && b->match.salt != 0)
 		rc = buf_printf(out, "\"salt\":\"/%llx\",",
-		    (unsigned long long)b->salt);
+		    (unsigned long long)b->match.salt);
 	return rc != 0 ? rc : buf_printf(out, "\"source\":[%lld,%lld,%d,%lld],"
 	    "\"print\":%lld,\"number\":%u,", (long long)s->source.values,
 	    (long long)s->source.formats, CELL_FORMATS,
@@ -160,7 +164,7 @@ int
 source_match(struct batch *b)
 {
 	char		 templates[24];
-	const char	*params[] = { b->job, templates };
+	const char	*params[] = { b->job.id, templates };
 	struct slot	**sorted = mem_array(b->nrows, sizeof(struct slot *));
 	PGresult	*res;
 	int		 rc = 0;

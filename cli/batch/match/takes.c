@@ -3,7 +3,7 @@
  */
 #include <string.h>
 
-#include "cli/batch/match/takes.h"
+#include "cli/batch/batch.h"
 #include "cli/batch/terminal/preview.h"
 #include "common/mem.h"
 #include "common/num.h"
@@ -52,8 +52,8 @@ parse_list(struct batch *b, const char *s)
 			return output_fail(b);
 		memcpy(c->name, s, (size_t)(digits - s) - 1);
 		c->number = (int)number;
-		c->next = b->choices;
-		b->choices = c;
+		c->next = b->match.choices;
+		b->match.choices = c;
 		s = digits + strcspn(digits, ",\n");
 		s += *s != '\0';
 	} while (*s != '\0');
@@ -65,8 +65,8 @@ takes_parse(struct batch *b)
 {
 	int	 rc = 0;
 
-	for (size_t i = 0; rc == 0 && b->take[i] != NULL; i++)
-		rc = parse_list(b, b->take[i]);
+	for (size_t i = 0; rc == 0 && b->match.take[i] != NULL; i++)
+		rc = parse_list(b, b->match.take[i]);
 	return rc;
 }
 
@@ -75,7 +75,7 @@ takes_find(struct batch *b, const struct row *r, const char *name)
 {
 	int	 number = 0;
 
-	for (struct choice *c = b->choices; c != NULL; c = c->next) {
+	for (struct choice *c = b->match.choices; c != NULL; c = c->next) {
 		if (!check_is_row(c->name, r, name))
 			continue;
 		c->is_found = true;
@@ -89,7 +89,8 @@ takes_report_missing(const struct batch *b)
 {
 	size_t	 missing = 0;
 
-	for (const struct choice *c = b->choices; c != NULL; c = c->next) {
+	for (const struct choice *c = b->match.choices; c != NULL;
+	    c = c->next) {
 		if (c->is_found)
 			continue;
 		cli_fail(b->cli, NULL, "--take: no row%s has the name \"%s\"; "
@@ -103,7 +104,7 @@ takes_report_missing(const struct batch *b)
 int
 takes_number(struct batch *b)
 {
-	const char	*key = b->key;
+	const char	*key = b->job.key;
 
 	return db_count(b->cli, "SELECT payonce.number_takes(id) FROM "
 	    "payonce.job WHERE dedupe_key = $1", 1, &key) < 0 ?
@@ -116,18 +117,18 @@ takes_report(const struct batch *b, const struct preview *p, FILE *out)
 	const size_t	 added = (size_t)p->added.tasks;
 	const size_t	 rows = b->limit > 0 && (size_t)b->limit < b->nrows ?
 			    (size_t)b->limit : b->nrows;
-	const char	*job = b->job;
+	const char	*job = b->job.id;
 
-	if (b->named_rows == 0 || !p->has_bought)
+	if (b->match.named_rows == 0 || !p->has_bought)
 		return;
-	if (b->prompt.text != NULL && added > b->named_rows &&
-	    added + b->named_rows >= rows)
+	if (b->prompt.text != NULL && added > b->match.named_rows &&
+	    added + b->match.named_rows >= rows)
 		term_wrap(b->cli, out, "note    ", "        ", "the prompt or "
 		    "a setting has changed, so the rows that you did not name "
 		    "are bought again too. To improve only some rows, restore "
 		    "it, end the prompt with \" {{Note}}\", and give the "
 		    "sheet a column Note that is empty in the other rows");
-	else if (b->redo[0] != NULL && added < b->named_rows &&
+	else if (b->match.redo[0] != NULL && added < b->match.named_rows &&
 	    db_count(b->cli, "SELECT FROM payonce.batch_task WHERE job_id = $1 "
 	    "AND line IS NOT NULL AND is_redo LIMIT 1", 1, &job) > 0)
 		term_wrap(b->cli, out, "redo    ", "        ", "rows that the "
@@ -138,10 +139,10 @@ takes_report(const struct batch *b, const struct preview *p, FILE *out)
 void
 takes_done(struct batch *b)
 {
-	while (b->choices != NULL) {
-		struct choice	*c = b->choices;
+	while (b->match.choices != NULL) {
+		struct choice	*c = b->match.choices;
 
-		b->choices = c->next;
+		b->match.choices = c->next;
 		mem_free(c);
 	}
 }

@@ -103,8 +103,8 @@ bounds_read(struct batch *b, struct bounds *ret)
 					    EXIT_CODE_FAILED;
 
 	*ret = (struct bounds){ .weakest = BOUNDS_UNKNOWN, .has_limit =
-	    b->max_spend[0] != '\0' || db_bool(res, 0, "has_budget") };
-	if (ret->has_limit && p != NULL && !b->has_steps) {
+	    b->job.max_spend[0] != '\0' || db_bool(res, 0, "has_budget") };
+	if (ret->has_limit && p != NULL && !b->request.has_steps) {
 		s.provider = p->provider;
 		s.model = b->model != NULL ? b->model :
 		    db_text(res, 0, "model");

@@ -177,11 +177,11 @@ put_cell(struct batch *b, struct row *r, const struct field *f,
 	if (check_calculated(r, f) != 0)
 		return PO_EINVAL;
 	note_use(r, f, FIELD_SENT);
-	if (fill_is_listed(b->text_columns, f->name))
+	if (fill_is_listed(b->sheet.text_columns, f->name))
 		return put_string(out, s);
 	if (has_failed(s))
 		return refuse(r, f, "the cell's formula has failed");
-	if (fill_is_listed(b->attach_columns, f->name) ?
+	if (fill_is_listed(b->sheet.attach_columns, f->name) ?
 	    strstr(s, "://") == NULL : !is_prose && names_file(s, member)) {
 		note_use(r, f, FIELD_ATTACHED);
 		return put_file(out, s + (*s == '@'));
@@ -224,13 +224,13 @@ is_attachment(struct batch *b, const struct field *f, bool is_named)
 {
 	const char	*s = f->text;
 
-	if (*s == '\0' || fill_is_listed(b->text_columns, f->name))
+	if (*s == '\0' || fill_is_listed(b->sheet.text_columns, f->name))
 		return false;
-	if (fill_is_listed(b->attach_columns, f->name))
+	if (fill_is_listed(b->sheet.attach_columns, f->name))
 		return true;
 	if (*s == '@')
 		return attach_is_media_path(s) && (strchr(s, ' ') == NULL ||
-		    attach_type(&b->attachments, s + 1));
+		    attach_type(&b->request.attachments, s + 1));
 	return is_named && names_file(s, f->name);
 }
 
@@ -238,7 +238,8 @@ void
 fill_mark_attachments(struct batch *b, struct row *r)
 {
 	for (size_t i = 0; i < r->count; i++)
-		if (!fill_is_listed(b->ignored_columns, r->fields[i].name) &&
+		if (!fill_is_listed(b->sheet.ignored_columns,
+		    r->fields[i].name) &&
 		    is_attachment(b, &r->fields[i], false))
 			r->fields[i].use = FIELD_ATTACHED;
 }
@@ -254,7 +255,7 @@ put_text(struct batch *b, struct row *r, const struct field *f, bool is_prompt,
 	if (!is_prompt && f->text[0] == '\0' && fill_is_required(f->name))
 		return refuse(r, f, "the cell is empty");
 	if (is_prompt && has_failed(f->text) &&
-	    !fill_is_listed(b->text_columns, f->name))
+	    !fill_is_listed(b->sheet.text_columns, f->name))
 		return refuse(r, f, "the cell's formula has failed");
 	if (is_attached && f->whole != NULL)
 		return refuse(r, f, "a nested value cannot be attached; give "
@@ -393,7 +394,8 @@ put_column(struct batch *b, struct row *r, const struct field *f,
 static int
 fill_from_template(struct batch *b, struct row *r, struct buf *out)
 {
-	const int	 rc = fill_template(b, r, jtext_of(&b->template), out);
+	const int	 rc = fill_template(b, r,
+			    jtext_of(&b->request.template), out);
 
 	if (rc != 0 || r->is_former)
 		return rc;
@@ -412,7 +414,7 @@ fill_row(struct batch *b, struct row *r, struct buf *out)
 	int	 rc;
 
 	(void)strlcpy(r->error, "the input exceeds 16 MB", sizeof(r->error));
-	if (buf_left(&b->template) > 0)
+	if (buf_left(&b->request.template) > 0)
 		return fill_from_template(b, r, out);
 	rc = buf_putc(out, '{');
 	for (size_t i = 0; rc >= 0 && i < r->count; i++) {
@@ -420,7 +422,7 @@ fill_row(struct batch *b, struct row *r, struct buf *out)
 		const size_t		 before = buf_left(out);
 
 		if (f != r->name &&
-		    !fill_is_listed(b->ignored_columns, f->name) &&
+		    !fill_is_listed(b->sheet.ignored_columns, f->name) &&
 		    (rc = put_column(b, r, f, out)) == FILL_OMITTED)
 			buf_truncate(out, before);
 	}

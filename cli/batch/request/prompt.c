@@ -76,13 +76,15 @@ prompt_read(struct batch *b, const char *option, const char *word, char **ret,
 static struct jtext
 rule(const struct batch *b, const char *key)
 {
-	return jtext_child(jtext_child(jtext_of(&b->rules), "prompt"), key);
+	return jtext_child(jtext_child(jtext_of(&b->request.rules), "prompt"),
+	    key);
 }
 
 static struct jtext
 request_rule(const struct batch *b, const char *key)
 {
-	return jtext_child(jtext_child(jtext_of(&b->rules), "request"), key);
+	return jtext_child(jtext_child(jtext_of(&b->request.rules), "request"),
+	    key);
 }
 
 struct jtext
@@ -95,13 +97,14 @@ bool
 prompt_expects_answers(const struct batch *b)
 {
 	return b->prompt.text != NULL && (rule(b, "system").at != NULL ||
-	    !jtext_is_empty(jtext_child(jtext_of(&b->rules), "embedding")));
+	    !jtext_is_empty(jtext_child(jtext_of(&b->request.rules),
+	    "embedding")));
 }
 
 bool
 prompt_expects_files(const struct batch *b)
 {
-	const struct jtext	 rules = jtext_of(&b->rules);
+	const struct jtext	 rules = jtext_of(&b->request.rules);
 
 	return jtext_child(rules, "returns_files").at != NULL &&
 	    rule(b, "system").at == NULL && jtext_is_empty(jtext_child(rules,
@@ -118,7 +121,7 @@ adapt_schema(struct batch *b)
 	    jtext_is_empty(request_rule(b, "demands"))))
 		return;
 	if ((p->is_beyond = !dialect_adapt(jtext_of(&p->schema),
-	    jtext_child(jtext_of(&b->rules), "request"), &p->adapted)))
+	    jtext_child(jtext_of(&b->request.rules), "request"), &p->adapted)))
 		buf_reset(&p->adapted);
 }
 
@@ -170,9 +173,10 @@ prompt_load_rules(struct batch *b)
 	 */
 	if ((rules = db_text(res, 0, "rules")) != NULL &&
 	    (b->real == NULL || own == NULL))
-		rc = jtext_clean(rules, strlen(rules), &b->rules);
+		rc = jtext_clean(rules, strlen(rules), &b->request.rules);
 	else if (own != NULL)
-		rc = chat_put_rules(own->provider, own->desc, &b->rules);
+		rc = chat_put_rules(own->provider, own->desc,
+		    &b->request.rules);
 	if (db_text(res, 0, "model") != NULL &&
 	    (b->prompt.model = mem_strdup(db_text(res, 0, "model"))) == NULL)
 		rc = PO_ENOMEM;
@@ -242,7 +246,7 @@ put_rule(const struct draft *q, const char *key,
 static const char *
 other_way_to_attach(const struct batch *b)
 {
-	if (jtext_starts(jtext_child(jtext_of(&b->rules), "url"),
+	if (jtext_starts(jtext_child(jtext_of(&b->request.rules), "url"),
 	    "/images/generations"))
 		return "; to edit a picture, use the provider openai_edit";
 	return rule(b, "image").at != NULL || prompt_expects_answers(b) ? "" :
@@ -255,8 +259,8 @@ leaves_files(const struct batch *b)
 {
 	return rule(b, "image").at == NULL && rule(b, "link").at == NULL &&
 	    rule(b, "document").at == NULL &&
-	    (strstr(buf_text(&b->settings), "\"{{") != NULL ||
-	    fnmatch("*\"$file\"*{{*", buf_text(&b->settings), 0) == 0);
+	    (strstr(buf_text(&b->request.settings), "\"{{") != NULL ||
+	    fnmatch("*\"$file\"*{{*", buf_text(&b->request.settings), 0) == 0);
 }
 
 static int
@@ -267,14 +271,15 @@ put_attachment(struct draft *q, const struct field *f, struct buf *out)
 	const char	*path = f->text + (f->text[0] == '@');
 	const bool	 is_link = strstr(path, "://") != NULL;
 	const char	*type = is_link ? "image/" :
-			    attach_type(&b->attachments, path);
+			    attach_type(&b->request.attachments, path);
 	char		 title[32] = "\"document\"";
 	char		 types[2][160], *file = NULL, *base64 = NULL;
 	struct buf	 name;
 	int		 rc = PO_ENOMEM;
 
 	if (type == NULL) {
-		(void)strlcpy(r->error, b->attachments.error, sizeof(r->error));
+		(void)strlcpy(r->error, b->request.attachments.error,
+		    sizeof(r->error));
 		return PO_EINVAL;
 	}
 	(void)snprintf(types[0], sizeof(types[0]), "\"%s\"", type);
@@ -447,7 +452,7 @@ contradicts_settings(const struct batch *b, const char *body)
 {
 	return strstr(body, "\"speechConfig\"") != NULL &&
 	    fnmatch("*@(ulti?(_)[Ss]peaker|_config\"|\"voiceConfig\")*",
-	    buf_text(&b->settings), FNM_EXTMATCH) == 0;
+	    buf_text(&b->request.settings), FNM_EXTMATCH) == 0;
 }
 
 /* Leaves ret empty if no entry of model_bodies is for the batch's model. */

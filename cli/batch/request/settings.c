@@ -52,7 +52,7 @@ parse(struct batch *b, const char *const *words, struct buf *out)
 int
 settings_parse(struct batch *b, const char *const *words)
 {
-	return parse(b, words, &b->settings);
+	return parse(b, words, &b->request.settings);
 }
 
 int
@@ -69,7 +69,8 @@ settings_limit(struct batch *b, int64_t tokens)
 	}
 	(void)snprintf(word, sizeof(word), "%.*s=%lld", name.len > 100 ? 100 :
 	    (int)name.len - 2, name.at + 1, (long long)tokens);
-	return parse(b, (const char *[]){ word, NULL }, &b->token_limit);
+	return parse(b, (const char *[]){ word, NULL },
+	    &b->request.token_limit);
 }
 
 static int	merge(struct jtext base, struct jtext over, struct buf *out);

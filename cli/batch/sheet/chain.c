@@ -42,7 +42,8 @@ chain_mark(const struct batch *b, const char *title)
 void
 chain_begin(struct batch *b, struct chain *c)
 {
-	*c = (struct chain){ .title = read_marker(b->attachments.roots[0]) };
+	*c = (struct chain){
+	    .title = read_marker(b->request.attachments.roots[0]) };
 	if (c->title != NULL && strcmp(basename(b->path), "results.csv") == 0) {
 		mem_free(c->title);
 		c->title = mem_strdup("file");
@@ -54,9 +55,9 @@ chain_begin(struct batch *b, struct chain *c)
 static bool
 is_used(const struct batch *b)
 {
-	return strcasestr(buf_text(&b->settings), "{{file}}") != NULL ||
-	    strcasestr(buf_text(&b->template), "{{file}}") != NULL ||
-	    fill_is_listed(b->attach_columns, "file") ||
+	return strcasestr(buf_text(&b->request.settings), "{{file}}") != NULL ||
+	    strcasestr(buf_text(&b->request.template), "{{file}}") != NULL ||
+	    fill_is_listed(b->sheet.attach_columns, "file") ||
 	    (b->prompt.text != NULL && strcasestr(b->prompt.text, "{{file}}"));
 }
 

@@ -37,9 +37,9 @@ check_new(struct batch *b)
 	if (c == NULL)
 		return NULL;
 	c->batch = b;
-	for (size_t i = 0; b->redo[i] != NULL; i++) {
-		c->redo[i].len = strlen(b->redo[i]) + 1;
-		if ((c->redo[i].names = mem_strdup(b->redo[i])) == NULL ||
+	for (size_t i = 0; b->match.redo[i] != NULL; i++) {
+		c->redo[i].len = strlen(b->match.redo[i]) + 1;
+		if ((c->redo[i].names = mem_strdup(b->match.redo[i])) == NULL ||
 		    (c->redo[i].is_found = mem_array(c->redo[i].len,
 		    sizeof(bool))) == NULL) {
 			(void)check_end(c, true);
@@ -68,10 +68,10 @@ check_redo(struct check *c, const struct row *r, const char *name)
 {
 	bool	 is_named = false;
 
-	for (size_t i = 0; c->batch->redo[i] != NULL; i++) {
+	for (size_t i = 0; c->batch->match.redo[i] != NULL; i++) {
 		const char	*names = c->redo[i].names;
 
-		if (check_is_row(c->batch->redo[i], r, name))
+		if (check_is_row(c->batch->match.redo[i], r, name))
 			is_named = c->redo[i].is_whole = true;
 		for (size_t at = 0; at < c->redo[i].len;
 		    at += strlen(names + at) + 1)
@@ -97,7 +97,7 @@ check_model(struct check *c, const struct row *r)
 
 	if (c->batch->prompt.text == NULL || f == NULL || c->has_seen_model ||
 	    f->use != FIELD_UNUSED || f->text[0] == '\0' ||
-	    fill_is_listed(c->batch->ignored_columns, f->name))
+	    fill_is_listed(c->batch->sheet.ignored_columns, f->name))
 		return;
 	c->has_seen_model = true;
 	cli_fail(c->batch->cli, NULL, "%s: line %zu: warning: the column model "
@@ -120,10 +120,10 @@ check_columns(struct check *c, const struct row *r)
 		    (b->prompt.text == NULL || f == r->name)) || dot == NULL ||
 		    fnmatch(".[[:alpha:]][[:alnum:]]*", dot, 0) != 0 ||
 		    strlen(dot) > 5 || strlen(f->text) > 1024 ||
-		    fill_is_listed(b->text_columns, f->name) ||
-		    fill_is_listed(b->ignored_columns, f->name) ||
+		    fill_is_listed(b->sheet.text_columns, f->name) ||
+		    fill_is_listed(b->sheet.ignored_columns, f->name) ||
 		    was_warned(c, f->name) ||
-		    attach_type(&b->attachments, f->text) == NULL ||
+		    attach_type(&b->request.attachments, f->text) == NULL ||
 		    (c->warned[c->nwarned] = mem_strdup(f->name)) == NULL)
 			continue;
 		c->nwarned++;
@@ -258,19 +258,20 @@ ends_with(const char *text, const char *end)
 int
 check_endpoint(const struct batch *b)
 {
-	const struct jtext	 url = jtext_child(jtext_of(&b->rules), "url");
+	const struct jtext	 url = jtext_child(jtext_of(&b->request.rules),
+				    "url");
 	char			*path = NULL;
 	bool			 is_other;
 
-	if (b->endpoint[0] == '\0' || url.at == NULL ||
+	if (b->sheet.endpoint[0] == '\0' || url.at == NULL ||
 	    jtext_dup_text(url, &path) != 0)
 		return 0;
-	is_other = !ends_with(path, b->endpoint) &&
-	    !ends_with(b->endpoint, path);
+	is_other = !ends_with(path, b->sheet.endpoint) &&
+	    !ends_with(b->sheet.endpoint, path);
 	if (is_other)
 		cli_fail(b->cli, "name a kind for that API; nothing was bought",
 		    "%s: line %u: the requests are for %s, but the kind %s "
-		    "sends to %s", b->path, b->slots[0].line, b->endpoint,
+		    "sends to %s", b->path, b->slots[0].line, b->sheet.endpoint,
 		    b->kind, path);
 	mem_free(path);
 	return is_other ? EXIT_CODE_FAILED : 0;

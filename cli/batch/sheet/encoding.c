@@ -16,7 +16,8 @@
 int
 encoding_check(const struct batch *b)
 {
-	return b->encoding == NULL || decode_has_encoding(b->encoding) ? 0 :
+	return b->sheet.encoding == NULL ||
+	    decode_has_encoding(b->sheet.encoding) ? 0 :
 	    cli_usage(b->cli, "--encoding: there is no such encoding; try "
 	    EXAMPLES);
 }
@@ -32,12 +33,14 @@ refuse(const struct batch *b, const char *what, const struct decoding *d,
 static bool
 note(struct batch *b, const char *what, const struct decoding *d)
 {
-	if (d->word[0] != '\0' && b->nassumed < ASSUMED_MAX)
-		b->assumed[b->nassumed++] = mem_printf("%s is not Unicode, and "
+	if (d->word[0] != '\0' && b->sheet.nassumed < ASSUMED_MAX)
+		b->sheet.assumed[b->sheet.nassumed++] =
+		    mem_printf("%s is not Unicode, and "
 		    "is read as Windows-1252, with \"%s\"; if that is garbled, "
 		    "give --encoding", what, d->word);
-	if (d->misfit_line > 0 && b->misfit == NULL)
-		b->misfit = mem_printf("%s: line %zu: the text is not Unicode, "
+	if (d->misfit_line > 0 && b->sheet.misfit == NULL)
+		b->sheet.misfit =
+		    mem_printf("%s: line %zu: the text is not Unicode, "
 		    "and in Windows-1252 it has words such as \"%s\"", what,
 		    d->misfit_line, d->word);
 	return d->misfit_line > 0;
@@ -50,32 +53,35 @@ note(struct batch *b, const char *what, const struct decoding *d)
 int
 encoding_admit(const struct batch *b, bool only_continues)
 {
-	if (only_continues || !(b->has_garbled_rows || b->has_garbled_options))
+	if (only_continues ||
+	    !(b->sheet.has_garbled_rows || b->sheet.has_garbled_options))
 		return 0;
-	cli_fail(b->cli, b->job[0] == '\0' ? NAME_IT : "name its encoding with "
+	cli_fail(b->cli, b->job.id[0] == '\0' ? NAME_IT :
+	    "name its encoding with "
 	    "--encoding, which buys no row again: " EXAMPLES, "%s%s",
-	    b->misfit != NULL ? b->misfit : "the text is not Unicode",
-	    b->job[0] == '\0' ? "; save it as UTF-8" : "");
+	    b->sheet.misfit != NULL ? b->sheet.misfit :
+	    "the text is not Unicode", b->job.id[0] == '\0' ?
+	    "; save it as UTF-8" : "");
 	return EXIT_CODE_FAILED;
 }
 
 void
 encoding_check_row(struct batch *b, const struct row *row, const char *input)
 {
-	bool	 is_garbled = b->has_garbled_options;
+	bool	 is_garbled = b->sheet.has_garbled_options;
 
-	for (size_t i = 0; b->has_garbled_rows && i < row->count; i++)
+	for (size_t i = 0; b->sheet.has_garbled_rows && i < row->count; i++)
 		is_garbled |= decode_is_telling(row->fields[i].text);
 	if (is_garbled && decode_is_telling(input)) {
 		b->slots[b->nrows - 1].is_misread = true;
-		b->misread++;
+		b->match.misread++;
 	}
 }
 
 FILE *
 encoding_open(struct batch *b)
 {
-	struct decoding	 d = { .name = b->encoding, .is_lenient = true };
+	struct decoding	 d = { .name = b->sheet.encoding, .is_lenient = true };
 	char		 error[DECODE_ERROR_MAX];
 	FILE		*snapshot = decode_snapshot(b->path, error), *out;
 
@@ -84,9 +90,9 @@ encoding_open(struct batch *b)
 		refuse(b, b->path, &d, error);
 		out = NULL;
 	}
-	b->has_garbled_rows = note(b, b->path, &d);
-	if (b->encoding != NULL)
-		b->snapshot = snapshot;
+	b->sheet.has_garbled_rows = note(b, b->path, &d);
+	if (b->sheet.encoding != NULL)
+		b->sheet.snapshot = snapshot;
 	else if (snapshot != NULL)
 		(void)fclose(snapshot);
 	return out;
@@ -100,7 +106,7 @@ encoding_decode(struct batch *b, const char *what, char **text, size_t *len,
 	char		 error[DECODE_ERROR_MAX];
 	size_t		 former_len = *len;
 
-	if (ret_former != NULL && (d.name = b->encoding) != NULL) {
+	if (ret_former != NULL && (d.name = b->sheet.encoding) != NULL) {
 		if ((*ret_former = mem_alloc(*len + 1)) == NULL) {
 			cli_fail(b->cli, NULL, "out of memory");
 			return EXIT_CODE_FAILED;
@@ -110,13 +116,13 @@ encoding_decode(struct batch *b, const char *what, char **text, size_t *len,
 			**ret_former = '\0';
 	}
 	/* --encoding would not help with a schema. */
-	d.is_lenient = ret_former != NULL || b->encoding == NULL;
+	d.is_lenient = ret_former != NULL || b->sheet.encoding == NULL;
 	if (decode_text_as(text, len, &d, error) != 0) {
 		d.is_legacy &= ret_former != NULL;
 		refuse(b, what, &d, error);
 		return EXIT_CODE_USAGE;
 	}
-	b->has_garbled_options |= note(b, what, &d);
+	b->sheet.has_garbled_options |= note(b, what, &d);
 	return 0;
 }
 
@@ -138,9 +144,9 @@ encoding_read_json(struct batch *b, const char *word, const char *next,
 void
 encoding_report(const struct batch *b, FILE *out)
 {
-	for (size_t i = 0; i < b->nassumed; i++) {
-		char	*clean = b->assumed[i] != NULL ?
-			    term_clean(b->assumed[i]) : NULL;
+	for (size_t i = 0; i < b->sheet.nassumed; i++) {
+		char	*clean = b->sheet.assumed[i] != NULL ?
+			    term_clean(b->sheet.assumed[i]) : NULL;
 
 		term_wrap(b->cli, out, "text    ", "        ", clean != NULL ?
 		    clean : "read as Windows-1252");
@@ -151,10 +157,10 @@ encoding_report(const struct batch *b, FILE *out)
 void
 encoding_done(struct batch *b)
 {
-	while (b->nassumed > 0)
-		mem_free(b->assumed[--b->nassumed]);
-	if (b->snapshot != NULL)
-		(void)fclose(b->snapshot);
-	mem_free(b->misfit);
-	buf_done(&b->former_template);
+	while (b->sheet.nassumed > 0)
+		mem_free(b->sheet.assumed[--b->sheet.nassumed]);
+	if (b->sheet.snapshot != NULL)
+		(void)fclose(b->sheet.snapshot);
+	mem_free(b->sheet.misfit);
+	buf_done(&b->request.former_template);
 }

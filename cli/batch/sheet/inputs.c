@@ -32,7 +32,8 @@ column_of(const struct batch *b, const struct row *r, const struct field *f)
 {
 	size_t	 n = r->delimiter != '\0' ? (size_t)(f - r->fields) : 0;
 
-	while (n < b->ncolumns && strcmp(b->columns[n], f->name) != 0)
+	while (n < b->sheet.ncolumns && strcmp(b->sheet.columns[n],
+	    f->name) != 0)
 		n++;
 	return n;
 }
@@ -46,7 +47,7 @@ note_placeholders(struct batch *b, const struct row *r, const char *text)
 
 	while (text != NULL && (name = fill_next_name(&text, &len)) != NULL)
 		if ((f = fill_field(r, name, len)) != NULL)
-			b->facts[column_of(b, r, f)].is_used = true;
+			b->sheet.facts[column_of(b, r, f)].is_used = true;
 }
 
 /* The text of a link that shows its address loses nothing. */
@@ -55,9 +56,9 @@ is_caption(const struct batch *b, size_t column, const struct row *r)
 {
 	const char	*text = r->fields[column].text;
 
-	return b->workbook != NULL && column < XLSX_COLUMNS &&
-	    r->line >= b->report.links[column].top &&
-	    r->line <= b->report.links[column].bottom &&
+	return b->sheet.workbook != NULL && column < XLSX_COLUMNS &&
+	    r->line >= b->sheet.report.links[column].top &&
+	    r->line <= b->sheet.report.links[column].bottom &&
 	    r->fields[column].use != FIELD_ATTACHED &&
 	    fnmatch("@(*://*|*@*|www.*)", text, FNM_EXTMATCH) != 0;
 }
@@ -80,7 +81,8 @@ is_local(struct mending *m, struct jtext v, const char *member)
 	    attach_is_media_path(text)) {
 		const char	*path = text + (text[0] == '@');
 
-		is_found = attach_type(&m->batch->attachments, path) != NULL;
+		is_found = attach_type(&m->batch->request.attachments,
+		    path) != NULL;
 		if (!is_found && path[0] != '/' && access(path, R_OK) == 0)
 			is_found = m->needs_cwd = true;
 		is_found |= text[0] == '@';
@@ -140,7 +142,7 @@ mend_option(struct mending *m, const struct arg *a, struct buf *out)
 	int		 rc;
 
 	if (opts_is(a, "template"))
-		return mend(m, jtext_of(&m->batch->template), "", out);
+		return mend(m, jtext_of(&m->batch->request.template), "", out);
 	(void)snprintf(name, sizeof(name), ".%.*s", (int)len, a->value);
 	buf_init(&json, INPUT_BYTES_MAX);
 	if ((rc = jtext_clean(value, strlen(value), &json)) == PO_EINVAL) {
@@ -221,7 +223,8 @@ report_prompt_path(struct batch *b, struct row *r)
 		word += word[0] == '@';
 		if (strstr(word, "{{") != NULL && attach_is_media_path(word) &&
 		    fill_prompt(b, r, word, &path) == 0 &&
-		    attach_type(&b->attachments, buf_text(&path)) != NULL &&
+		    attach_type(&b->request.attachments,
+		    buf_text(&path)) != NULL &&
 		    (shown = term_clean(word)) != NULL)
 			cli_fail(b->cli, NULL, "warning: %s in the prompt is "
 			    "sent as text; to send those files, write their "
@@ -238,44 +241,46 @@ void
 inputs_note_row(struct batch *b, struct row *r)
 {
 	const bool	 sends_all = b->prompt.text == NULL &&
-			    buf_left(&b->template) == 0 && r->delimiter != '\0';
+			    buf_left(&b->request.template) == 0 &&
+			    r->delimiter != '\0';
 
 	if (b->nrows == 1) {
 		note_placeholders(b, r, b->prompt.text);
 		note_placeholders(b, r, b->prompt.system);
-		note_placeholders(b, r, buf_text(&b->template));
-		note_placeholders(b, r, buf_text(&b->settings));
+		note_placeholders(b, r, buf_text(&b->request.template));
+		note_placeholders(b, r, buf_text(&b->request.settings));
 	}
 	for (size_t i = 0; i < r->count; i++) {
 		const struct field	*f = &r->fields[i];
-		struct column_facts	*facts = &b->facts[column_of(b, r, f)];
+		struct column_facts	*facts =
+					    &b->sheet.facts[column_of(b, r, f)];
 
 		facts->is_used |= sends_all && f->name[0] != '\0' &&
-		    !fill_is_listed(b->ignored_columns, f->name);
+		    !fill_is_listed(b->sheet.ignored_columns, f->name);
 		facts->has_value |= f->text[0] != '\0';
 		facts->has_caption |= f->text[0] != '\0' && is_caption(b, i, r);
 	}
-	if (b->nrows <= PATH_ROWS && !b->has_local_path)
-		b->has_local_path = inputs_report_paths(b, r, false) ||
+	if (b->nrows <= PATH_ROWS && !b->sheet.has_local_path)
+		b->sheet.has_local_path = inputs_report_paths(b, r, false) ||
 		    report_prompt_path(b, r);
 }
 
 static bool
 lacks_files(const struct batch *b, size_t column)
 {
-	return !b->facts[column].has_value &&
-	    fill_is_listed(b->attach_columns, b->columns[column]);
+	return !b->sheet.facts[column].has_value &&
+	    fill_is_listed(b->sheet.attach_columns, b->sheet.columns[column]);
 }
 
 void
 inputs_warn(const struct batch *b)
 {
-	const struct xlsx_report	*report = &b->report;
+	const struct xlsx_report	*report = &b->sheet.report;
 
-	for (size_t i = 0; i < b->ncolumns; i++) {
-		const struct column_facts	*facts = &b->facts[i];
+	for (size_t i = 0; i < b->sheet.ncolumns; i++) {
+		const struct column_facts	*facts = &b->sheet.facts[i];
 		char				*name = term_clean(
-						    b->columns[i]);
+						    b->sheet.columns[i]);
 
 		if (name != NULL && !facts->has_value &&
 		    (facts->is_used || lacks_files(b, i)))
@@ -283,7 +288,8 @@ inputs_warn(const struct batch *b)
 			    "the column \"%s\", which is empty in all rows",
 			    b->path, name);
 		if (name != NULL && facts->has_caption &&
-		    !fill_is_listed(b->ignored_columns, b->columns[i]))
+		    !fill_is_listed(b->sheet.ignored_columns,
+		    b->sheet.columns[i]))
 			cli_fail(b->cli, NULL, "%s: line %u: warning: the "
 			    "links in the column \"%s\" are not read, only "
 			    "their captions; to send the addresses, write them "
@@ -301,14 +307,16 @@ inputs_admit(const struct batch *b, int64_t new_tasks)
 	bool		 has_empty = false;
 
 	buf_init(&others, INPUT_BYTES_MAX);
-	for (size_t i = 0; new_tasks > 0 && i < b->ncolumns; i++)
+	for (size_t i = 0; new_tasks > 0 && i < b->sheet.ncolumns; i++)
 		if (lacks_files(b, i) && !has_empty) {
 			has_empty = true;
-			name = term_clean(b->columns[i]);
-		} else if (b->facts[i].has_value &&
-		    fill_is_listed(b->attach_columns, b->columns[i]))
+			name = term_clean(b->sheet.columns[i]);
+		} else if (b->sheet.facts[i].has_value &&
+		    fill_is_listed(b->sheet.attach_columns,
+		    b->sheet.columns[i]))
 			(void)buf_printf(&others, "%s%s",
-			    buf_left(&others) > 0 ? "," : "", b->columns[i]);
+			    buf_left(&others) > 0 ? "," : "",
+			    b->sheet.columns[i]);
 	if (has_empty) {
 		cli_fail(b->cli, NULL, "--attach: the column \"%s\" names no "
 		    "file in any row, so nothing was bought\n  Save the files "

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/batch/match/takes.h"
+#include "cli/batch/batch.h"
 #include "cli/batch/sheet/count.h"
 #include "cli/batch/sheet/inputs.h"
 #include "common/err.h"
@@ -60,13 +60,13 @@ static bool
 name_row(struct reader *r, char name[ROW_NAME_MAX + 1])
 {
 	struct batch	*b = r->batch;
-	const bool	 is_lax = b->name_column == NULL &&
+	const bool	 is_lax = b->sheet.name_column == NULL &&
 			    b->prompt.text != NULL;
 	struct seen	*s;
 
 	key_find_name(b, &r->row, r->body.at != NULL ? "custom_id" : "name");
-	if (r->row.name == NULL && b->name_column != NULL)
-		return complain(r, "there is no \"%s\"", b->name_column);
+	if (r->row.name == NULL && b->sheet.name_column != NULL)
+		return complain(r, "there is no \"%s\"", b->sheet.name_column);
 	if (r->row.name == NULL)
 		(void)snprintf(name, ROW_NAME_MAX, "%zu", b->nrows +
 		    r->chain.count);
@@ -94,10 +94,12 @@ add_columns(struct batch *b, const struct row *row)
 		const char	*name = row->fields[i].name;
 		size_t		 n = row->delimiter != '\0' ? i : 0;
 
-		while (n < b->ncolumns && strcmp(b->columns[n], name) != 0)
+		while (n < b->sheet.ncolumns && strcmp(b->sheet.columns[n],
+		    name) != 0)
 			n++;
-		if (n == b->ncolumns && n < ROW_FIELDS_MAX &&
-		    (b->columns[b->ncolumns++] = mem_strdup(name)) == NULL)
+		if (n == b->sheet.ncolumns && n < ROW_FIELDS_MAX &&
+		    (b->sheet.columns[b->sheet.ncolumns++] =
+		    mem_strdup(name)) == NULL)
 			return false;
 	}
 	return true;
@@ -108,7 +110,7 @@ keep_cells(struct reader *r)
 {
 	struct batch	*b = r->batch;
 	struct slot	*slots = b->slots;
-	struct buf	*cell = &b->filled;
+	struct buf	*cell = &b->request.filled;
 
 	/* It doubles at each power of two. */
 	if ((b->nrows & (b->nrows - 1)) == 0 && (slots = mem_grow(slots,
@@ -116,26 +118,26 @@ keep_cells(struct reader *r)
 		return false;
 	b->slots = slots;
 	slots[b->nrows - 1] = (struct slot){ .line = (uint32_t)r->row.line,
-	    .cells_at = ftello(b->cells) };
+	    .cells_at = ftello(b->sheet.cells) };
 	if (!add_columns(b, &r->row))
 		return false;
-	for (size_t n = 0; n < b->ncolumns; n++) {
+	for (size_t n = 0; n < b->sheet.ncolumns; n++) {
 		const struct field	*f = r->row.fields;
 		const struct field	*end = f + r->row.count;
 
 		if (r->row.delimiter != '\0')
 			f += n;
-		while (f < end && strcmp(f->name, b->columns[n]) != 0)
+		while (f < end && strcmp(f->name, b->sheet.columns[n]) != 0)
 			f++;
 		buf_reset(cell);
 		if ((f == end ? buf_puts(cell, "null") : f->json.at != NULL ?
 		    buf_put(cell, f->json.at, f->json.len) :
 		    text_put_json(cell, f->text, strlen(f->text))) != 0)
 			return false;
-		(void)fprintf(b->cells, "%c%s", n == 0 ? '[' : ',',
+		(void)fprintf(b->sheet.cells, "%c%s", n == 0 ? '[' : ',',
 		    buf_text(cell));
 	}
-	return fputs("]\n", b->cells) != EOF;
+	return fputs("]\n", b->sheet.cells) != EOF;
 }
 
 /* The members by which the options for one start reach batch_add(). */
@@ -153,7 +155,7 @@ put_orders(struct reader *r, const char *name)
 	}
 	take = takes_find(b, &r->row, name);
 	is_redone = check_redo(r->check, &r->row, name);
-	b->named_rows += take != 0 || is_redone;
+	b->match.named_rows += take != 0 || is_redone;
 	if (take < 0 || (take > 0 && is_redone))
 		(void)complain(r, "--take and --redo must name the row \"%s\" "
 		    "only once", name);
@@ -170,7 +172,7 @@ put_orders(struct reader *r, const char *name)
 static void
 put_input(const struct batch *b, const char *member, const struct buf *input)
 {
-	const struct jtext	 value = b->has_steps ?
+	const struct jtext	 value = b->request.has_steps ?
 				    jtext_child(jtext_of(input), "steps") :
 				    jtext_of(input);
 
@@ -213,17 +215,18 @@ put_row(struct reader *r, const char *name, const struct buf *sent)
 		return complain(r, "out of memory");
 	s->number = count != NULL ? (uint32_t)++*count : 0;
 	s->print = key_fingerprint(hash, is_named ? name : "");
-	s->named_print = b->attachments.count == 0 ? s->print : key_fingerprint(
+	s->named_print = b->request.attachments.count == 0 ? s->print :
+	    key_fingerprint(
 	    key_hash_named(b, jtext_of(&r->keyed)), is_named ? name : "");
 	if (buf_left(&r->trimmed) > 0)
 		s->trimmed_print = key_hash(b, jtext_of(&r->trimmed));
 	s->name_hash = r->row.name != NULL ? equal_hash_name(name) : 0;
 	encoding_check_row(b, &r->row, buf_text(&r->keyed));
 	source_take_row(b, s, r->header, r->source, buf_text(&r->keyed));
-	if (b->first_input == NULL)
-		b->first_input = describe_input(buf_text(sent));
+	if (b->terminal.first_input == NULL)
+		b->terminal.first_input = describe_input(buf_text(sent));
 	if (b->nrows == 1 && r->body.at == NULL && b->prompt.text == NULL &&
-	    buf_left(&b->template) == 0)
+	    buf_left(&b->request.template) == 0)
 		propose_note_row(b, &r->row, buf_text(sent));
 	if (signed_put_row(b, buf_text(&r->keyed), is_named ? name : "") != 0)
 		return complain(r, "out of memory");
@@ -233,7 +236,7 @@ put_row(struct reader *r, const char *name, const struct buf *sent)
 	if (is_named)
 		(void)fprintf(b->rows, ",\"identity\":%s",
 		    buf_text(&r->quoted));
-	put_input(b, b->has_steps ? "steps" : "input", sent);
+	put_input(b, b->request.has_steps ? "steps" : "input", sent);
 	if (strcmp(buf_text(sent), buf_text(&r->keyed)) != 0)
 		put_input(b, "keyed", &r->keyed);
 	if (buf_left(&r->trimmed) > 0)
@@ -298,7 +301,7 @@ take_row(struct reader *r)
 {
 	struct batch	*b = r->batch;
 	const bool	 may_differ = b->prompt.text != NULL ||
-			    buf_left(&b->token_limit) > 0;
+			    buf_left(&b->request.token_limit) > 0;
 	struct jtext	 keyed;
 	char		 name[ROW_NAME_MAX + 1];
 
@@ -358,9 +361,10 @@ require_placeholders(struct reader *r, const char *text)
 static struct sheet_source
 source_of(const struct batch *b, const struct sheet *s)
 {
-	const struct sheet_source	*all = (const void *)b->sources.data;
+	const struct sheet_source	*all =
+					    (const void *)b->sheet.sources.data;
 
-	return s->line <= buf_left(&b->sources) / sizeof(*all) ?
+	return s->line <= buf_left(&b->sheet.sources) / sizeof(*all) ?
 	    all[s->line - 1] : (struct sheet_source){ s->digest, 0 };
 }
 
@@ -368,14 +372,15 @@ static bool
 take_header(struct reader *r, const struct sheet *s)
 {
 	const struct batch	*b = r->batch;
-	bool			 has_member = buf_left(&b->template) > 0 ||
+	bool			 has_member =
+				    buf_left(&b->request.template) > 0 ||
 				    b->prompt.text != NULL;
 
 	r->header = source_of(b, s);
 	r->row.line = s->header_line;
 	r->row.delimiter = s->delimiter;
-	r->batch->is_delimited = b->workbook == NULL;
-	r->batch->has_semicolons = s->delimiter == ';' && s->ncolumns > 1;
+	r->batch->sheet.is_delimited = b->sheet.workbook == NULL;
+	r->batch->sheet.has_semicolons = s->delimiter == ';' && s->ncolumns > 1;
 	for (size_t i = 0; i < s->ncolumns; i++) {
 		char	*name = s->columns[i];
 
@@ -387,10 +392,10 @@ take_header(struct reader *r, const struct sheet *s)
 	}
 	require_placeholders(r, b->prompt.text);
 	require_placeholders(r, b->prompt.system);
-	require_columns(r, b->name_column);
-	require_columns(r, b->text_columns);
-	require_columns(r, b->attach_columns);
-	require_columns(r, b->ignored_columns);
+	require_columns(r, b->sheet.name_column);
+	require_columns(r, b->sheet.text_columns);
+	require_columns(r, b->sheet.attach_columns);
+	require_columns(r, b->sheet.ignored_columns);
 	if (!has_member) {
 		(void)complain(r, "expected a header, such as name,prompt");
 		if ((r->is_explained = r->errors == 1))
@@ -405,7 +410,8 @@ take_header(struct reader *r, const struct sheet *s)
 int
 rows_open_sheet(const struct batch *b, struct sheet *s, FILE *file)
 {
-	const char	*hints[] = { "name", "prompt", b->name_column, NULL };
+	const char	*hints[] = { "name", "prompt", b->sheet.name_column,
+			    NULL };
 	const char	*prompt = b->prompt.text, *name;
 	char		 used[ROW_NAME_MAX];
 	size_t		 len;
@@ -414,7 +420,7 @@ rows_open_sheet(const struct batch *b, struct sheet *s, FILE *file)
 		(void)snprintf(used, sizeof(used), "%.*s", (int)len, name);
 		hints[0] = hints[1] = used;
 	}
-	return b->workbook != NULL ? sheet_open_grid(s, file, hints) :
+	return b->sheet.workbook != NULL ? sheet_open_grid(s, file, hints) :
 	    sheet_open_file(s, file, hints);
 }
 
@@ -450,7 +456,7 @@ rows_find_body(const struct batch *b, const struct row *row,
 {
 	const struct jtext	 body = jtext_child(object, "body");
 
-	if (buf_left(&b->template) > 0 || b->prompt.text != NULL ||
+	if (buf_left(&b->request.template) > 0 || b->prompt.text != NULL ||
 	    (jtext_child(object, "custom_id").at == NULL &&
 	    (fill_field(row, "url", 3) == NULL ||
 	    fill_field(row, "method", 6) == NULL)))
@@ -474,11 +480,12 @@ open_envelope(struct reader *r, struct jtext object)
 		    complain(r, "the request's body is not an object");
 	if (method != NULL && strcasecmp(method->text, "POST") != 0)
 		return complain(r, "the method is %s, not POST", method->text);
-	if (url != NULL && b->endpoint[0] == '\0')
-		(void)strlcpy(b->endpoint, url->text, sizeof(b->endpoint));
-	if (url != NULL && strcmp(url->text, b->endpoint) != 0)
+	if (url != NULL && b->sheet.endpoint[0] == '\0')
+		(void)strlcpy(b->sheet.endpoint, url->text,
+		    sizeof(b->sheet.endpoint));
+	if (url != NULL && strcmp(url->text, b->sheet.endpoint) != 0)
 		return complain(r, "the request is for %s, but earlier ones "
-		    "are for %s", url->text, b->endpoint);
+		    "are for %s", url->text, b->sheet.endpoint);
 	r->body = body;
 	return true;
 }
@@ -615,7 +622,7 @@ read_json_lines(struct reader *r, FILE *file)
 	buf_done(&clean);
 	mem_free(line);
 	if (r->has_escapes)
-		r->batch->escaped = file;
+		r->batch->sheet.escaped = file;
 	else
 		(void)fclose(file);
 }
@@ -630,7 +637,7 @@ rows_are_json(const struct batch *b, FILE *file)
 		first = getc(file);
 	} while (isspace(first));
 	rewind(file);
-	return b->workbook == NULL && (first == '{' || first == '[' ||
+	return b->sheet.workbook == NULL && (first == '{' || first == '[' ||
 	    first == '`' || strcasestr(basename(b->path), ".json") != NULL);
 }
 
@@ -648,7 +655,8 @@ rows_read(struct batch *b)
 		return EXIT_CODE_FAILED;
 	}
 	buf_init(&r.actor, INPUT_BYTES_MAX);
-	if ((b->rows = tmpfile()) == NULL || (b->cells = tmpfile()) == NULL ||
+	if ((b->rows = tmpfile()) == NULL ||
+	    (b->sheet.cells = tmpfile()) == NULL ||
 	    text_put_json(&r.actor, who, strlen(who)) != 0 ||
 	    (r.check = check_new(b)) == NULL) {
 		cli_fail(b->cli, NULL, "%s: %s", b->path, strerror(errno));
@@ -656,7 +664,7 @@ rows_read(struct batch *b)
 		(void)fclose(file);
 		return EXIT_CODE_FAILED;
 	}
-	buf_init(&b->filled, INPUT_BYTES_MAX);
+	buf_init(&b->request.filled, INPUT_BYTES_MAX);
 	buf_init(&r.keyed, INPUT_BYTES_MAX);
 	buf_init(&r.trimmed, INPUT_BYTES_MAX);
 	buf_init(&r.sent, INPUT_BYTES_MAX);
@@ -666,12 +674,13 @@ rows_read(struct batch *b)
 		read_json_lines(&r, file);
 	else
 		read_sheet(&r, file);
-	buf_done(&b->sources);
+	buf_done(&b->sheet.sources);
 	chain_end(b, &r.chain);
 	if (r.errors == 0)
 		r.errors = takes_report_missing(b);
 	r.errors += check_end(r.check, r.errors > 0);
-	if (fflush(b->rows) != 0 || ferror(b->rows) || fflush(b->cells) != 0)
+	if (fflush(b->rows) != 0 || ferror(b->rows) ||
+	    fflush(b->sheet.cells) != 0)
 		(void)complain(&r, "temporary file: %s", strerror(errno));
 	if (r.errors == 0 && b->nrows == 0)
 		(void)complain(&r, "the file has no rows");
@@ -711,23 +720,23 @@ rows_find(const struct batch *b, int64_t line)
 void
 rows_done(struct batch *b)
 {
-	tdestroy(b->seen, mem_free);
-	buf_done(&b->filled);
-	buf_done(&b->sources);
-	if (b->workbook != NULL)
-		(void)fclose(b->workbook);
-	if (b->escaped != NULL)
-		(void)fclose(b->escaped);
+	tdestroy(b->match.seen, mem_free);
+	buf_done(&b->request.filled);
+	buf_done(&b->sheet.sources);
+	if (b->sheet.workbook != NULL)
+		(void)fclose(b->sheet.workbook);
+	if (b->sheet.escaped != NULL)
+		(void)fclose(b->sheet.escaped);
 	if (b->rows != NULL)
 		(void)fclose(b->rows);
-	if (b->types != NULL)
-		(void)fclose(b->types);
-	if (b->cells != NULL)
-		(void)fclose(b->cells);
-	while (b->ncolumns > 0)
-		mem_free(b->columns[--b->ncolumns]);
+	if (b->sheet.types != NULL)
+		(void)fclose(b->sheet.types);
+	if (b->sheet.cells != NULL)
+		(void)fclose(b->sheet.cells);
+	while (b->sheet.ncolumns > 0)
+		mem_free(b->sheet.columns[--b->sheet.ncolumns]);
 	mem_free(b->slots);
-	mem_free(b->first_input);
-	mem_free(b->bare_input);
-	mem_free(b->proposal);
+	mem_free(b->terminal.first_input);
+	mem_free(b->terminal.bare_input);
+	mem_free(b->terminal.proposal);
 }

@@ -39,8 +39,8 @@ convert(const struct batch *b, enum xlsx_reading reading, struct buf *sources,
 		cli_fail(b->cli, NULL, "temporary file: %s", strerror(errno));
 		return NULL;
 	}
-	if ((rc = xlsx_convert(fileno(b->workbook), b->sheet, reading, out,
-	    sources, report)) == 0)
+	if ((rc = xlsx_convert(fileno(b->sheet.workbook), b->sheet.name,
+	    reading, out, sources, report)) == 0)
 		return out;
 	why = term_clean(report->error);
 	cli_fail(b->cli, rc == PO_ENOENT ? "name a sheet with --sheet" :
@@ -78,7 +78,7 @@ report_hidden_sheet(const struct batch *b, const struct xlsx_report *report)
 
 	if (hidden == NULL || shown == NULL)
 		cli_fail(b->cli, NULL, "out of memory");
-	else if (b->is_earlier)
+	else if (b->folder.is_earlier)
 		cli_fail(b->cli, NULL, "%s: an earlier release may have "
 		    "misread the workbook and bought its hidden first sheet; "
 		    "--sheet %s keeps those rows, and --sheet %s buys the "
@@ -88,16 +88,16 @@ report_hidden_sheet(const struct batch *b, const struct xlsx_report *report)
 		    "read", b->path, hidden, shown);
 	mem_free(hidden);
 	mem_free(shown);
-	return !b->is_earlier;
+	return !b->folder.is_earlier;
 }
 
 void
 workbook_name_sheets(const struct batch *b)
 {
-	char	*read = quote_name(b->report.sheet);
-	char	*all = term_clean(b->report.sheets);
+	char	*read = quote_name(b->sheet.report.sheet);
+	char	*all = term_clean(b->sheet.report.sheets);
 
-	if (b->report.nsheets > 1 && read != NULL && all != NULL)
+	if (b->sheet.report.nsheets > 1 && read != NULL && all != NULL)
 		cli_fail(b->cli, NULL, "%s: the sheet %s was read; --sheet "
 		    "chooses among %s", b->path, read, all);
 	mem_free(read);
@@ -140,23 +140,23 @@ refuse_folder(const struct batch *b)
 FILE *
 workbook_open(struct batch *b)
 {
-	struct xlsx_report	*report = &b->report;
+	struct xlsx_report	*report = &b->sheet.report;
 	FILE			*out;
 
 	if (refuse_folder(b))
 		return NULL;
-	if ((b->workbook = workbook_open_zip(b->path)) == NULL) {
-		if (b->sheet != NULL) {
+	if ((b->sheet.workbook = workbook_open_zip(b->path)) == NULL) {
+		if (b->sheet.name != NULL) {
 			cli_fail(b->cli, NULL, "%s: --sheet needs an .xlsx "
 			    "workbook", b->path);
 			return NULL;
 		}
 		return encoding_open(b);
 	}
-	buf_init(&b->sources, 2 * INPUT_BYTES_MAX);
+	buf_init(&b->sheet.sources, 2 * INPUT_BYTES_MAX);
 	/* A member of an input needs the bare number. */
 	if ((out = convert(b, b->prompt.text != NULL ? XLSX_WITH_UNITS :
-	    XLSX_VALUES, &b->sources, report)) == NULL)
+	    XLSX_VALUES, &b->sheet.sources, report)) == NULL)
 		return NULL;
 	if (report->hidden_sheet[0] != '\0' &&
 	    !report_hidden_sheet(b, report)) {
@@ -164,7 +164,7 @@ workbook_open(struct batch *b)
 		return NULL;
 	}
 	/* For answers.xlsx.  The file may be edited before that is written. */
-	b->types = workbook_convert(b, XLSX_TYPES);
+	b->sheet.types = workbook_convert(b, XLSX_TYPES);
 	if (report->unknown_formats > 0)
 		warn_of_formats(b, report);
 	if (report->pictures > 0)

@@ -25,7 +25,7 @@ static PGresult *
 read_sent(struct batch *b)
 {
 	return b->real == NULL ? NULL : db_query(b->cli, sent_sql, 1,
-	    (const char *[]){ b->key });
+	    (const char *[]){ b->job.key });
 }
 
 static void
@@ -53,9 +53,9 @@ closing_put_sent(struct batch *b)
 void
 closing_await(struct batch *b)
 {
-	ending_stop_job(b->cli, b->job);
+	ending_stop_job(b->cli, b->job.id);
 	ending_expect_kill(b->real);
-	ending_await(b->cli, b->real, b->job);
+	ending_await(b->cli, b->real, b->job.id);
 }
 
 int
@@ -64,9 +64,9 @@ closing_stop(struct batch *b)
 	if (db_count(b->cli, "SELECT FROM payonce.generation_task t JOIN "
 	    "payonce.job j ON j.id = t.job_id WHERE j.dedupe_key = $1 AND "
 	    "t.status IN ('RUNNING', 'SUBMITTED') LIMIT 1", 1,
-	    (const char *[]){ b->key }) <= 0)
+	    (const char *[]){ b->job.key }) <= 0)
 		return 0;
-	if (b->real->is_final && b->job[0] != '\0')
+	if (b->real->is_final && b->job.id[0] != '\0')
 		closing_await(b);
 	return instance_stop_buying(b->cli, b->real);
 }
@@ -75,7 +75,7 @@ closing_stop(struct batch *b)
 void
 closing_abandon(struct batch *b)
 {
-	if (b->real == NULL || !b->real->is_joined || b->is_closed ||
+	if (b->real == NULL || !b->real->is_joined || b->terminal.is_closed ||
 	    PQstatus(b->cli->db) != CONNECTION_OK)
 		return;
 	if (PQtransactionStatus(b->cli->db) != PQTRANS_IDLE)
@@ -97,10 +97,10 @@ advise(const char *text, const char *option, const char *value,
 static void
 advise_purged(const struct batch *b)
 {
-	char	*names = term_clean(b->purged_names);
+	char	*names = term_clean(b->folder.purged_names);
 
 	(void)printf("%zu rows were purged, and the directory has no record of "
-	    "their results;\n  results.csv lists them.\n", b->purged);
+	    "their results;\n  results.csv lists them.\n", b->folder.purged);
 	advise("To buy them again", "--redo", names != NULL ? names : "NAMES",
 	    NULL);
 	mem_free(names);
@@ -112,13 +112,13 @@ advise_unusable(const struct batch *b)
 	const bool	 has_prompt = b->prompt.text != NULL;
 
 	(void)printf("answers.jsonl has the unusable answers (%zu).\n",
-	    b->unusable);
-	if (b->has_truncated && prompt_limit_name(b).at != NULL)
+	    b->folder.unusable);
+	if (b->folder.has_truncated && prompt_limit_name(b).at != NULL)
 		advise("To buy the truncated ones with a higher limit N, which "
 		    "buys no other row", has_prompt ? "--retry --max-tokens N" :
 		    "--redo NAMES --max-tokens N", NULL, "--max-tokens");
 	advise("To buy them again as they are", has_prompt ||
-	    b->page[0] != '\0' ? "--retry" : "--redo NAMES", NULL, NULL);
+	    b->folder.page[0] != '\0' ? "--retry" : "--redo NAMES", NULL, NULL);
 }
 
 /* The start of a command that reaches this batch's tasks. */
@@ -135,9 +135,10 @@ advise_linked(const struct batch *b)
 	char	*command = make_command(b);
 
 	(void)printf("%zu row%s a link instead of a file; results.csv has the "
-	    "tasks.\n  To see the first link:\n    %s show %lld\n", b->linked,
-	    b->linked == 1 ? " has" : "s have", command != NULL ? command :
-	    "payonce", (long long)b->linked_task);
+	    "tasks.\n  To see the first link:\n    %s show %lld\n",
+	    b->folder.linked, b->folder.linked == 1 ? " has" : "s have",
+	    command != NULL ? command :
+	    "payonce", (long long)b->folder.linked_task);
 	mem_free(command);
 }
 
@@ -147,12 +148,12 @@ advise_stops(struct batch *b, const struct progress *p)
 	const struct instance *real = b->real;
 	char		*command = make_command(b);
 	PGresult	*res = db_query(b->cli, causes_sql, 2,
-			    (const char *[]){ b->job, b->stopper });
+			    (const char *[]){ b->job.id, b->job.stopper });
 	struct stops	 s = { .cli = b->cli, .out = stdout, .prefix = "",
-			    .noun = b->has_steps ? "step" : "row",
+			    .noun = b->request.has_steps ? "step" : "row",
 			    .command = command, .is_batch = true };
 	const bool	 is_open = p->open > 0 && !p->is_blocked &&
-			    !b->is_at_limit;
+			    !b->job.is_at_limit;
 	struct buf	 causes;
 
 	buf_init(&causes, INPUT_BYTES_MAX);
@@ -179,7 +180,7 @@ advise_stops(struct batch *b, const struct progress *p)
 	stops_advise(&s);
 	if (is_open && real == NULL && command != NULL)
 		(void)printf("  To stop it:\n    %s cancel --job %s\n", command,
-		    b->job);
+		    b->job.id);
 	buf_done(&causes);
 	PQclear(res);
 	mem_free(command);
@@ -188,43 +189,44 @@ advise_stops(struct batch *b, const struct progress *p)
 void
 closing_advise(struct batch *b, const struct progress *p, bool has_answers)
 {
-	if (b->succeeded + b->unusable + b->purged == 0)
+	if (b->folder.succeeded + b->folder.unusable + b->folder.purged == 0)
 		(void)printf("no row has a result; %s/results.csv has each "
 		    "row's status\n", b->out);
-	else if (b->has_workbook && has_answers)
+	else if (b->folder.has_workbook && has_answers)
 		(void)printf("answers are in %s/answers.xlsx and answers.csv; "
 		    "results.csv has each row's status\n", b->out);
 	else
 		(void)printf(has_answers ? "answers are in %s/answers.csv; "
 		    "results.csv has each row's status\n" : "results are in "
 		    "%s; results.csv lists every row\n", b->out);
-	if (b->page[0] != '\0' && b->succeeded == 0)
-		(void)printf("%s/%s shows the rows\n", b->out, b->page);
-	else if (b->page[0] != '\0')
+	if (b->folder.page[0] != '\0' && b->folder.succeeded == 0)
+		(void)printf("%s/%s shows the rows\n", b->out, b->folder.page);
+	else if (b->folder.page[0] != '\0')
 		(void)printf("to look and choose, open %s/%s; answers.%s joins "
-		    "each row to its file\n", b->out, b->page, b->has_workbook ?
-		    "xlsx" : "csv");
-	if (b->has_replaced)
+		    "each row to its file\n", b->out, b->folder.page,
+		    b->folder.has_workbook ? "xlsx" : "csv");
+	if (b->folder.has_replaced)
 		(void)printf("the earlier answers.csv is in %s/replaced\n",
 		    b->out);
-	if (b->linked > 0)
+	if (b->folder.linked > 0)
 		advise_linked(b);
-	if (b->unsaved > b->linked)
+	if (b->folder.unsaved > b->folder.linked)
 		(void)printf("%zu rows were not copied; run this command where "
-		    "their files are readable\n", b->unsaved - b->linked);
+		    "their files are readable\n",
+		    b->folder.unsaved - b->folder.linked);
 	print_sent(b, stdout);
 	limit_advise(b, p);
 	advise_stops(b, p);
 	if (p->failed > 0 && (p->failed == p->total ||
-	    (b->stopper[0] != '\0' && p->done == 0)))
+	    (b->job.stopper[0] != '\0' && p->done == 0)))
 		propose_after_failure(b);
-	if (b->unusable > 0)
+	if (b->folder.unusable > 0)
 		advise_unusable(b);
-	if (b->purged > 0)
+	if (b->folder.purged > 0)
 		advise_purged(b);
-	if (b->members < b->nrows) {
+	if (b->job.members < b->nrows) {
 		(void)printf("--limit left out %zu of %zu rows.\n",
-		    b->nrows - b->members, b->nrows);
+		    b->nrows - b->job.members, b->nrows);
 		advise("To buy the rest", NULL, NULL, "--limit");
 	}
 }

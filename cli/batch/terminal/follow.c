@@ -30,7 +30,7 @@ draw(struct batch *b, const struct progress *p, size_t drawn)
 {
 	PGresult	*res = p->failed + p->parked + p->unusable == 0 ?
 	    NULL : db_query(b->cli, sql_batch_problems, 1,
-	    (const char *[]){ b->job });
+	    (const char *[]){ b->job.id });
 	struct table	*t = table_new();
 	size_t		 lines = 0;
 
@@ -54,7 +54,7 @@ draw(struct batch *b, const struct progress *p, size_t drawn)
 		lines = table_rows(t) + 1;
 	table_free(&t);
 	PQclear(res);
-	return lines + watch_summary(b->cli, b->job, p);
+	return lines + watch_summary(b->cli, b->job.id, p);
 }
 
 static void
@@ -63,13 +63,14 @@ print_json(struct batch *b, const struct progress *p)
 	(void)printf("{\"job\":%s,\"rows\":%zu,\"succeeded\":%lld,"
 	    "\"failed\":%lld,\"canceled\":%lld,\"parked\":%lld,"
 	    "\"open\":%lld,\"not_copied\":%zu,\"unusable\":%lld,"
-	    "\"purged\":%zu,\"misread\":%zu", b->job, b->nrows,
+	    "\"purged\":%zu,\"misread\":%zu", b->job.id, b->nrows,
 	    (long long)p->done, (long long)p->failed,
 	    (long long)p->canceled, (long long)p->parked, (long long)p->open,
-	    b->unsaved, (long long)p->unusable, b->purged, b->misread);
+	    b->folder.unsaved, (long long)p->unusable, b->folder.purged,
+	    b->match.misread);
 	(void)printf(",\"errors\":%s", p->errors);
-	if (b->page[0] != '\0')
-		(void)printf(",\"page\":\"%s\"", b->page);
+	if (b->folder.page[0] != '\0')
+		(void)printf(",\"page\":\"%s\"", b->folder.page);
 	if (b->limit > 0)
 		preview_project(b);
 	saving_print(b);
@@ -81,7 +82,8 @@ print_json(struct batch *b, const struct progress *p)
 static bool
 is_collected(const struct batch *b)
 {
-	return b->succeeded + b->unusable + b->purged == b->members;
+	return b->folder.succeeded + b->folder.unusable +
+	    b->folder.purged == b->job.members;
 }
 
 /* Counting a large batch takes long, so it is done less often. */
@@ -105,7 +107,7 @@ watch(struct batch *b, struct collector *c, size_t *lines,
 		if (!is_due && !is_idle)
 			continue;
 		start = mono_now();
-		if (progress_read(cli, b->job, &p) != 0)
+		if (progress_read(cli, b->job.id, &p) != 0)
 			return EXIT_CODE_FAILED;
 		/* Nobody else would release its kind, or mend its key. */
 		if (limit_is_reached(b, &p) ||
@@ -116,7 +118,7 @@ watch(struct batch *b, struct collector *c, size_t *lines,
 		}
 		if (futile_check(b, &p) != 0)
 			return EXIT_CODE_FAILED;
-		if (p.open == 0 || p.is_blocked || b->stopper[0] != '\0')
+		if (p.open == 0 || p.is_blocked || b->job.stopper[0] != '\0')
 			return 0;
 		if (!p.awaits_budget)
 			is_explained = cli->is_json;
@@ -129,7 +131,7 @@ watch(struct batch *b, struct collector *c, size_t *lines,
 			*lines = draw(b, &p, *lines);
 		} else if (!cli->is_json &&
 		    mono_diff_ms(start, logged) > LOG_MS) {
-			(void)watch_summary(cli, b->job, &p);
+			(void)watch_summary(cli, b->job.id, &p);
 			logged = start;
 		} else
 			errors_announce(cli, stdout, "", progress_errors(&p),
@@ -149,8 +151,9 @@ finish(struct batch *b, struct collector *c, struct progress *p)
 {
 	struct progress	 before = { .open = 0 };
 
-	if ((!is_collected(b) && progress_read(b->cli, b->job, &before) != 0) ||
-	    collect_finish(c) != 0 || progress_read(b->cli, b->job, p) != 0)
+	if ((!is_collected(b) && progress_read(b->cli, b->job.id,
+	    &before) != 0) ||
+	    collect_finish(c) != 0 || progress_read(b->cli, b->job.id, p) != 0)
 		return EXIT_CODE_FAILED;
 	if (!is_collected(b) && p->open < before.open)
 		*p = before;
@@ -173,7 +176,7 @@ stop_buying(struct batch *b, size_t *lines, struct progress *held)
 	}
 	if (!wait_is_interrupted() || is_collected(b))
 		return closing_stop(b);
-	if (progress_read(b->cli, b->job, held) != 0)
+	if (progress_read(b->cli, b->job.id, held) != 0)
 		return EXIT_CODE_FAILED;
 	held->obstacle[0] = '\0';
 	held->refusal = REFUSED_NOTHING;
@@ -227,8 +230,8 @@ follow_batch(struct batch *b)
 		closing_advise(b, &p, collect_has_answers(c));
 		saving_print(b);
 	}
-	b->is_closed = true;
-	if ((rc = futile_end(b)) == 0 && b->succeeded != b->members)
+	b->terminal.is_closed = true;
+	if ((rc = futile_end(b)) == 0 && b->folder.succeeded != b->job.members)
 		rc = EXIT_CODE_FAILED;
 out:
 	collect_close(c);

@@ -4,8 +4,8 @@
  */
 #include <string.h>
 
+#include "cli/batch/batch.h"
 #include "cli/batch/match/model.h"
-#include "cli/batch/match/takes.h"
 #include "cli/batch/sheet/inputs.h"
 #include "cli/batch/terminal/preview.h"
 #include "common/num.h"
@@ -35,7 +35,7 @@ static int
 quote_rows(struct batch *b, chunk_fn *take, struct preview *p)
 {
 	PGresult	*res = db_query(b->cli, bases_sql, 3,
-			    (const char *[]){ b->job, b->kind, b->model });
+			    (const char *[]){ b->job.id, b->kind, b->model });
 	int		 rc;
 
 	if (res == NULL)
@@ -76,10 +76,12 @@ read_half_price(struct batch *b)
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	if (is_possible && (b->is_half_price || db_bool(res, 0, "is_default")))
-		b->vendor_hours = 1 + (db_i64(res, 0, "wait_s", 0) - 1) / 3600;
+	if (is_possible &&
+	    (b->job.is_half_price || db_bool(res, 0, "is_default")))
+		b->job.vendor_hours = 1 +
+		    (db_i64(res, 0, "wait_s", 0) - 1) / 3600;
 	PQclear(res);
-	if (is_possible || !b->is_half_price)
+	if (is_possible || !b->job.is_half_price)
 		return 0;
 	cli_fail(b->cli, "leave out --half-price; it needs a provider file "
 	    "with a section batch { }, such as openai_chat or anthropic",
@@ -106,14 +108,15 @@ read_earlier(struct batch *b, struct preview *p)
 {
 	PGresult	*res;
 
-	if (b->job[0] == '\0')
+	if (b->job.id[0] == '\0')
 		return 0;
 	if ((res = db_query(b->cli, sql_batch_earlier, 2,
-	    (const char *[]){ b->job, b->kind })) == NULL)
+	    (const char *[]){ b->job.id, b->kind })) == NULL)
 		return EXIT_CODE_FAILED;
 	p->has_waiting = db_bool(res, 0, "has_waiting");
 	p->has_bought = db_bool(res, 0, "has_bought");
-	p->may_raise = !b->is_half_price && db_bool(res, 0, "had_half_price");
+	p->may_raise = !b->job.is_half_price &&
+	    db_bool(res, 0, "had_half_price");
 	p->at_vendor = db_i64(res, 0, "at_vendor", 0);
 	PQclear(res);
 	return 0;
@@ -126,22 +129,22 @@ print_purchase(const struct batch *b, struct preview *p, FILE *out)
 	char		 text[SUMMARY_MAX], full[SUMMARY_MAX];
 
 	(void)quote_text(&p->all, full);
-	if (b->vendor_hours > 0) {
+	if (b->job.vendor_hours > 0) {
 		halve(&p->all);
 		halve(&p->added);
 	}
 	(void)fprintf(out, "to buy  %s\n", p->all.tasks > 0 ?
 	    quote_text(&p->all, text) : "nothing new");
-	if (p->buys_again && b->job[0] != '\0')
+	if (p->buys_again && b->job.id[0] != '\0')
 		(void)fputs("        besides what is bought again, which is "
 		    "quoted below\n", out);
 	if (waiting > 0)
 		(void)fprintf(out, "        including %lld that an earlier "
 		    "start has left waiting\n", waiting);
-	if (b->vendor_hours > 0 && p->all.tasks > 0)
+	if (b->job.vendor_hours > 0 && p->all.tasks > 0)
 		(void)fprintf(out, "        in vendor batches, which may take "
 		    "%lld hours\n        at full price: %s\n",
-		    (long long)b->vendor_hours, full);
+		    (long long)b->job.vendor_hours, full);
 	if (p->raised.tasks > 0) {
 		(void)quote_text(&p->raised, full);
 		halve(&p->raised);
@@ -159,12 +162,12 @@ print_purchase(const struct batch *b, struct preview *p, FILE *out)
 static void
 print_storage(const struct batch *b, const struct preview *p, FILE *out)
 {
-	if (p->all.stored == 0 || b->vendor_hours > 0)
+	if (p->all.stored == 0 || b->job.vendor_hours > 0)
 		return;
 	(void)fprintf(out, "stored  the vendor is asked to store each request "
 	    "and answer, so that a lost\n        response can be fetched for "
-	    "free; %s declines that%s\n", b->has_steps ? "\"store\": false" :
-	    "--set store=false", p->has_bought ?
+	    "free; %s declines that%s\n", b->request.has_steps ?
+	    "\"store\": false" : "--set store=false", p->has_bought ?
 	    ",\n        but buys the finished rows again" : "");
 }
 
@@ -181,7 +184,7 @@ preview_show(struct batch *b, struct preview *p)
 		return EXIT_CODE_FAILED;
 	quote_merge(&p->added, &p->raised);
 	quote_merge(&p->all, &p->added);
-	if (encoding_admit(b, p->added.tasks == 0 && !b->redoes_misread &&
+	if (encoding_admit(b, p->added.tasks == 0 && !b->match.redoes_misread &&
 	    !b->is_retry) != 0)
 		return EXIT_CODE_FAILED;
 	if (p->added.unknown_kind[0] != '\0') {
@@ -192,15 +195,16 @@ preview_show(struct batch *b, struct preview *p)
 	if (read_half_price(b) != 0)
 		return EXIT_CODE_FAILED;
 	(void)fprintf(out, "rows    %zu, attached files: %zu\n", b->nrows,
-	    b->attachments.count);
+	    b->request.attachments.count);
 	if (b->limit > 0 && (size_t)b->limit < b->nrows)
 		(void)fprintf(out, "limit   the first %lld\n",
 		    (long long)b->limit);
 	place_report(b, out);
 	encoding_report(b, out);
 	former_report(b, out);
-	if (b->first_input != NULL)
-		term_wrap(b->cli, out, "first   ", "        ", b->first_input);
+	if (b->terminal.first_input != NULL)
+		term_wrap(b->cli, out, "first   ", "        ",
+		    b->terminal.first_input);
 	print_storage(b, p, out);
 	print_purchase(b, p, out);
 	if (model_report(b, p->all.tasks > 0, out) != 0)
@@ -233,14 +237,15 @@ preview_project(struct batch *b)
 
 	(void)snprintf(rows, sizeof(rows), "%zu", b->nrows);
 	if ((res = db_query(b->cli, sql_batch_projection, 2,
-	    (const char *[]){ b->job, rows })) == NULL)
+	    (const char *[]){ b->job.id, rows })) == NULL)
 		return;
 	cost = db_text(res, 0, "cost");
 	currency = db_text(res, 0, "currency");
-	if (cost != NULL && !b->has_steps && b->succeeded < b->nrows &&
+	if (cost != NULL && !b->request.has_steps &&
+	    b->folder.succeeded < b->nrows &&
 	    quote_rows(b, project_chunk, &p) == 0 && q->unpriced == 0 &&
 	    q->sums[0].amount[0] != '\0' && q->sums[1].amount[0] == '\0') {
-		if (b->vendor_hours > 0)
+		if (b->job.vendor_hours > 0)
 			halve(q);
 		cost = q->sums[0].amount;
 		currency = q->sums[0].currency;

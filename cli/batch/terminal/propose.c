@@ -23,7 +23,7 @@
 static FILE *
 open_text(struct batch *b)
 {
-	struct decoding	 d = { .name = b->encoding, .is_lenient = true };
+	struct decoding	 d = { .name = b->sheet.encoding, .is_lenient = true };
 	struct stat	 st;
 	char		 error[DECODE_ERROR_MAX];
 	FILE		*bytes, *text = NULL;
@@ -31,10 +31,10 @@ open_text(struct batch *b)
 	if (strcmp(b->path, "-") == 0 || stat(b->path, &st) != 0 ||
 	    !S_ISREG(st.st_mode))
 		return NULL;
-	if ((b->workbook = workbook_open_zip(b->path)) != NULL) {
+	if ((b->sheet.workbook = workbook_open_zip(b->path)) != NULL) {
 		if ((text = tmpfile()) == NULL || xlsx_convert(
-		    fileno(b->workbook), b->sheet, XLSX_VALUES, text, NULL,
-		    &b->report) == 0)
+		    fileno(b->sheet.workbook), b->sheet.name, XLSX_VALUES, text,
+		    NULL, &b->sheet.report) == 0)
 			return text;
 		(void)fclose(text);
 		return NULL;
@@ -131,25 +131,26 @@ read_cells(const struct batch *b, FILE *text, struct jtext required)
 char *
 propose_prompt(const struct batch *given, struct jtext required)
 {
-	struct batch	 b = { .path = given->path, .sheet = given->sheet,
-			    .encoding = given->encoding,
-			    .name_column = given->name_column };
+	struct batch	 b = { .path = given->path,
+			    .sheet.name = given->sheet.name,
+			    .sheet.encoding = given->sheet.encoding,
+			    .sheet.name_column = given->sheet.name_column };
 	FILE		*text = open_text(&b);
 	char		*prompt = NULL;
 
 	if (text != NULL)
 		prompt = rows_are_json(&b, text) ? read_object(&b, text,
 		    required) : read_cells(&b, text, required);
-	if (b.workbook != NULL)
-		(void)fclose(b.workbook);
+	if (b.sheet.workbook != NULL)
+		(void)fclose(b.sheet.workbook);
 	return prompt;
 }
 
 void
 propose_note_row(struct batch *b, const struct row *r, const char *input)
 {
-	b->bare_input = mem_strdup(input);
-	b->proposal = propose_for(r, (struct jtext){ NULL, 0 });
+	b->terminal.bare_input = mem_strdup(input);
+	b->terminal.proposal = propose_for(r, (struct jtext){ NULL, 0 });
 }
 
 static bool
@@ -158,10 +159,12 @@ lacks_prompt(const struct batch *b, struct jtext required)
 	struct row	 row = { .count = 0 };
 	bool		 is_lacking;
 
-	if (b->bare_input == NULL || b->proposal == NULL)
+	if (b->terminal.bare_input == NULL || b->terminal.proposal == NULL)
 		return false;
-	is_lacking = rows_split_object(&row, (struct jtext){ b->bare_input,
-	    strlen(b->bare_input) }) == 0 && !is_request(&row, required);
+	is_lacking = rows_split_object(&row,
+	    (struct jtext){ b->terminal.bare_input,
+	    strlen(b->terminal.bare_input) }) == 0 &&
+	    !is_request(&row, required);
 	rows_clear_object(&row);
 	return is_lacking;
 }
@@ -191,7 +194,7 @@ print_proposal(const struct batch *b, FILE *out, const char *prompt)
 static void
 advise_existing(const struct batch *b)
 {
-	const char	*job = b->job;
+	const char	*job = b->job.id;
 	PGresult	*res = db_try(b->cli, "SELECT command FROM payonce.job "
 			    "WHERE id = $1 AND command ~ "
 			    "' ''?--(prompt|template)[ =]'", 1, &job);
@@ -229,7 +232,8 @@ try_first_row(struct batch *b, const char *const *params, void *arg)
 int
 propose_check(struct batch *b)
 {
-	const struct jtext	 required = jtext_child(jtext_of(&b->rules),
+	const struct jtext	 required =
+				    jtext_child(jtext_of(&b->request.rules),
 				    "requires");
 	char			 member[ROW_NAME_MAX] = "";
 	bool			 is_refused = false;
@@ -243,11 +247,11 @@ propose_check(struct batch *b)
 		return 0;
 	cli_fail(b->cli, NULL, "%s: line %u: the API needs \"%s\", so --prompt "
 	    "is missing", b->path, b->slots[0].line, member);
-	if (b->job[0] != '\0') {
+	if (b->job.id[0] != '\0') {
 		advise_existing(b);
 	} else {
 		(void)fputs("  The complete command:\n", stderr);
-		print_proposal(b, stderr, b->proposal);
+		print_proposal(b, stderr, b->terminal.proposal);
 	}
 	return EXIT_CODE_FAILED;
 }
@@ -255,7 +259,7 @@ propose_check(struct batch *b)
 void
 propose_for_header(const struct batch *b)
 {
-	const bool	 may_exist = b->is_resumed || b->has_dedupe;
+	const bool	 may_exist = b->folder.is_resumed || b->job.has_dedupe;
 	char		*prompt = may_exist ? NULL :
 			    propose_prompt(b, (struct jtext){ NULL, 0 });
 
@@ -272,12 +276,12 @@ propose_for_header(const struct batch *b)
 void
 propose_after_failure(const struct batch *b)
 {
-	const struct jtext	 rules = jtext_of(&b->rules);
+	const struct jtext	 rules = jtext_of(&b->request.rules);
 
 	if (json_at(rules, "prompt/body").at == NULL ||
 	    json_at(rules, "requires/0").at != NULL ||
 	    !lacks_prompt(b, (struct jtext){ "[]", 2 }))
 		return;
 	(void)puts("The rows have no prompt.\n  If the model needs one:");
-	print_proposal(b, stdout, b->proposal);
+	print_proposal(b, stdout, b->terminal.proposal);
 }

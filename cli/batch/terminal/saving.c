@@ -13,8 +13,8 @@ saving_begin(struct batch *b)
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	(void)snprintf(b->began, sizeof(b->began), "%s", b->job[0] != '\0' ?
-	    PQgetvalue(res, 0, 0) : "");
+	(void)snprintf(b->job.began, sizeof(b->job.began), "%s",
+	    b->job.id[0] != '\0' ? PQgetvalue(res, 0, 0) : "");
 	PQclear(res);
 	return 0;
 }
@@ -35,9 +35,9 @@ put_money(const PGresult *res, const char *column)
 void
 saving_print(struct batch *b)
 {
-	PGresult	*res = b->began[0] == '\0' ? NULL : db_query(b->cli,
-			    sql_batch_saving, 3, (const char *[]){ b->job,
-			    b->began, b->purged > 0 ? "t" : "f" });
+	PGresult	*res = b->job.began[0] == '\0' ? NULL : db_query(b->cli,
+			    sql_batch_saving, 3, (const char *[]){ b->job.id,
+			    b->job.began, b->folder.purged > 0 ? "t" : "f" });
 	int64_t		 reused = 0, bought = 0, unpriced = 0;
 
 	for (int i = 0; i < PQntuples(res); i++) {

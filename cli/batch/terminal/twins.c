@@ -32,7 +32,7 @@ find_twins(struct batch *b, const char *address)
 	if (is_ok && buf_putc(&prints, '}') == 0 &&
 	    buf_putc(&numbers, '}') == 0)
 		res = db_query(b->cli, sql_batch_twins, 5, (const char *[]){
-		    b->key, buf_text(&prints), buf_text(&numbers),
+		    b->job.key, buf_text(&prints), buf_text(&numbers),
 		    b->real->provider, address });
 	else
 		cli_fail(b->cli, NULL, "out of memory");
@@ -47,12 +47,12 @@ print_twin(const struct batch *b, const PGresult *res, int row, FILE *to)
 {
 	const char	*path = db_text(res, row, "out_path");
 	char		*key = directory_read_in(path, BATCH_MARKER,
-			    sizeof(b->key));
+			    sizeof(b->job.key));
 	char		*out = words_quote(path);
 	char		*shown = out != NULL ? term_clean(out) : NULL;
 	const bool	 is_free = db_bool(res, row, "is_whole") &&
-			    !b->has_dedupe && !b->has_steps &&
-			    b->redo[0] == NULL;
+			    !b->job.has_dedupe && !b->request.has_steps &&
+			    b->match.redo[0] == NULL;
 
 	if (shown != NULL && text_is_same(key, db_text(res, row, "dedupe_key")))
 		(void)fprintf(to, "note    another batch already has answers "
@@ -70,11 +70,11 @@ twins_report(struct batch *b, FILE *to)
 	const struct conf_provider	*p;
 	PGresult			*res;
 
-	if (b->real == NULL || b->salt != 0 ||
+	if (b->real == NULL || b->match.salt != 0 ||
 	    (p = conf_find_provider(b->cli->conf, b->real->provider)) == NULL ||
 	    db_count(b->cli, "SELECT FROM payonce.job WHERE out_path IS NOT "
 	    "NULL AND dedupe_key <> $1 LIMIT 1", 1,
-	    (const char *[]){ b->key }) <= 0)
+	    (const char *[]){ b->job.key }) <= 0)
 		return 0;
 	if ((res = find_twins(b, provider_base(p->provider))) == NULL)
 		return EXIT_CODE_FAILED;

@@ -1,0 +1,52 @@
+/*
+ * job.h - what the database keeps of a batch: its command, server and limit.
+ */
+#ifndef PAYONCE_CLI_BATCH_JOB_H
+#define PAYONCE_CLI_BATCH_JOB_H
+
+#include "cli/batch/row.h"
+
+struct batch_job {
+	int64_t			 vendor_hours;	/* 0: not in vendor batches */
+	bool			 is_half_price;
+	char			 max_spend[32];		/* "": none */
+	bool			 drops_max_spend;
+	bool			 is_at_limit;		/* all open rows */
+	bool			 has_dedupe;
+	const char		*new_address;
+	char			 key[1025];		/* of the job */
+	char			 id[24];		/* "": none yet */
+	char			 began[64];	/* this start; "": the first */
+	char			 stopper[24];	/* see futile.h; "": none */
+	size_t			 members;		/* rows in the job */
+};
+
+/* limit.c */
+struct progress;
+struct quote;
+int	limit_parse(struct batch *, const char *word);
+/* Without the option, takes the limit of the last start; and shows it. */
+int	limit_plan(struct batch *, const struct quote *, FILE *);
+/* It must come last in its transaction, since all marks wait for that. */
+int	limit_set(struct batch *);
+/* Whether all open rows wait for a budget, and waiting cannot help. */
+bool	limit_is_reached(struct batch *, const struct progress *);
+/* If rows wait for a budget's next period, says so and returns true. */
+bool	limit_explain_wait(const struct batch *);
+void	limit_advise(const struct batch *, const struct progress *);
+
+/* server.c */
+int	server_parse(const struct batch *, bool is_real);
+/* Refuses another server or account, and sets the salt. */
+int	server_check(struct batch *);
+/* In the transaction that enqueues the rows, before them. */
+int	server_resume(struct batch *);
+
+/* place.c */
+
+/* The state and the output directory name each other. */
+int	place_record(struct batch *);
+/* Says so if a new directory continues an earlier batch. */
+void	place_report(struct batch *, FILE *);
+
+#endif

@@ -1,0 +1,117 @@
+/*
+ * match.h - finding what each row has already bought.
+ */
+#ifndef PAYONCE_CLI_BATCH_MATCH_H
+#define PAYONCE_CLI_BATCH_MATCH_H
+
+#include "cli/batch/row.h"
+
+/* Raise it when the reader finds other formats for a workbook's cells. */
+enum { CELL_FORMATS = 3 };
+/* Raise it when former.c gets a reading for the previous release. */
+enum { ROW_FORMAT = 4 };
+
+struct preview;
+
+struct batch_match {
+	const char		*redo[REPEATS_MAX + 1];	/* "a,b" each */
+	const char		*take[REPEATS_MAX + 1];	/* "a=2,b=3" each */
+	struct choice		*choices;		/* from those */
+	size_t			 named_rows;	/* by --redo and --take */
+	bool			 redoes_misread;
+	bool			 ignores_signatures;
+	bool			 has_signed_urls;
+	uint64_t		 salt;		/* of its server; 0: none */
+	uint64_t		 target;	/* a digest of kind and model */
+	uint64_t		 options;	/* and with the other options */
+	struct former		*former;		/* NULL: not needed */
+	void			*seen;			/* see key_see() */
+	char			*predecessors;		/* see model.c */
+	size_t			 misread;		/* rows */
+};
+
+/* signed.c */
+
+/* Writes the members by which a row with signed URLs is found.  0 or PO_E. */
+int	signed_put_row(struct batch *, const char *keyed, const char *name);
+/* Names --ignore-signatures if it would keep rows from being bought again. */
+int	signed_report(struct batch *, FILE *);
+
+/* key.c */
+
+struct seen {
+	size_t	line;		/* where it was first */
+	size_t	count;		/* for the caller */
+	char	key[];
+};
+
+/* Finds or adds a name, ignoring case; NULL: out of memory. */
+struct seen	*key_see(struct batch *, const char *key, size_t line);
+/* Sets row.name from --name, or else from the column usual. */
+void	key_find_name(const struct batch *, struct row *, const char *usual);
+void	key_put_name(const char *text, char name[ROW_NAME_MAX + 1]);
+/*
+ * Builds the input that a row's key hashes or, given that as keyed, the one
+ * that is sent.  body is that of a request file, or absent.  As fill_row().
+ */
+int	key_build(struct batch *, struct row *, struct jtext body,
+	    const struct jtext *keyed, struct buf *out);
+/*
+ * If the prompt ends with a blank and a placeholder whose cell is empty, builds
+ * the input that the row had before those were added.  Otherwise out is empty.
+ */
+void	key_build_trimmed(struct batch *, struct row *, struct buf *out);
+/* Like payonce.batch_key(), it ignores the names of attachments. */
+uint64_t key_hash(struct batch *, struct jtext input);
+uint64_t key_hash_named(struct batch *, struct jtext input);
+/* Differs if the input's hash does, or the name ("": none) in the identity. */
+uint64_t key_fingerprint(uint64_t hash, const char *name);
+/*
+ * An unnamed row's identity is "the nth with this content".  This returns one
+ * of that content's counters, of which rows.c uses 0; NULL: out of memory.
+ */
+size_t	*key_count(struct batch *, uint64_t hash, int counter);
+
+/* source.c */
+void	source_take_options(struct batch *, const char *fields,
+	    const char *const *settings);
+/* input is the one that the row's key hashes. */
+void	source_take_row(const struct batch *, struct slot *,
+	    struct sheet_source header, struct sheet_source row,
+	    const char *input);
+/* After the rows were read; "" changes nothing. */
+void	source_take_salt(struct batch *, const char *salt);
+int64_t	source_stored_print(const struct batch *, uint64_t print);
+/* Appends the row's source, print and number as members; 0 or PO_ENOMEM. */
+int	source_put(const struct batch *, size_t row, struct buf *out);
+/* Sets each slot's former_print. */
+int	source_match(struct batch *);
+
+/* equal.c */
+uint64_t equal_hash_name(const char *);
+/* Changes slot.number; it needs the job and the salt. */
+int	equal_renumber(struct batch *);
+
+/* former.c */
+int	former_read(struct batch *);
+/* Appends the members that a row needs, if any; 0 or a negative code. */
+int	former_put(const struct batch *, size_t row, struct buf *out);
+/* Marks the misread rows of a chunk; params are those of batch_add(). */
+int	former_find(struct batch *, const char *const *params);
+void	former_report(const struct batch *, FILE *);
+void	former_done(struct batch *);
+
+/* takes.c */
+
+int	takes_parse(struct batch *);
+/* The take that --take names for this row; 0: none, -1: several. */
+int	takes_find(struct batch *, const struct row *, const char *name);
+/* Reports the names that no row has, and returns how many. */
+size_t	takes_report_missing(const struct batch *);
+/* Numbers the job's takes.  In a transaction, it locks the job. */
+int	takes_number(struct batch *);
+/* The lines of the preview about --take and --redo. */
+void	takes_report(const struct batch *, const struct preview *, FILE *);
+void	takes_done(struct batch *);
+
+#endif

@@ -1,0 +1,66 @@
+/*
+ * row.h - a row of a batch while it is read, and what is kept of it.
+ */
+#ifndef PAYONCE_CLI_BATCH_ROW_H
+#define PAYONCE_CLI_BATCH_ROW_H
+
+#include <sys/types.h>
+
+#include "cli/attach.h"
+#include "common/sheet/sheet.h"
+
+#define ROW_NAME_MAX	200
+#define ROW_FIELDS_MAX	1024
+#define ANSWERS_MAX	256	/* columns that a batch adds */
+
+struct batch;
+
+/* The lines that the spool has for a row; the last has its files' names. */
+enum listing { RESULTS_CSV, ANSWERS_CSV, ANSWERS_JSONL, FILE_NAMES, LISTINGS };
+
+/* What stays in memory of a row. */
+struct slot {
+	uint32_t	line;
+	uint32_t	len[LISTINGS];	/* of its lines in the spool */
+	off_t		at;		/* where those begin */
+	off_t		cells_at;	/* in batch.cells */
+	uint64_t	print;		/* see key_fingerprint() */
+	uint64_t	named_print;	/* as release 0.6 computed it */
+	uint64_t	former_print;	/* of its source's tasks; 0: no other */
+	uint64_t	trimmed_print;	/* see key_build_trimmed(); or 0 */
+	uint64_t	name_hash;	/* 0: it is named by its number */
+	struct sheet_source source;	/* see source.c */
+	uint32_t	number;		/* see key_count(); 0: it is named */
+	int64_t		digest;		/* as enqueued */
+	int64_t		seen;		/* its tasks' states when last read */
+	int64_t		hash;		/* of its line of answers.jsonl */
+	/* The task that answered; negated if its answer is unusable. */
+	int64_t		task;
+	bool		is_indexed;	/* kept.c has recorded these two */
+	bool		is_misread;	/* see former.c */
+	bool		is_member;	/* --limit has not left it out */
+	bool		is_final;	/* it has succeeded and is saved */
+};
+
+enum field_use { FIELD_UNUSED, FIELD_SENT, FIELD_ATTACHED };
+
+struct field {
+	char		*name;
+	char		*text;
+	struct jtext	 json;		/* only from JSON Lines */
+	enum field_use	 use;
+	const struct field *whole;	/* the column of a nested value */
+};
+
+struct row {
+	struct field	 fields[ROW_FIELDS_MAX];
+	size_t		 count;
+	size_t		 line;
+	char		 delimiter;
+	bool		 is_former;	/* as an earlier release read it */
+	const struct field *name;	/* NULL: named by its number */
+	bool		 repeats_name;	/* an earlier row has the same one */
+	char		 error[512];
+};
+
+#endif

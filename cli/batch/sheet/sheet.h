@@ -1,0 +1,122 @@
+/*
+ * sheet.h - reading and checking a batch's rows.
+ */
+#ifndef PAYONCE_CLI_BATCH_SHEET_H
+#define PAYONCE_CLI_BATCH_SHEET_H
+
+#include "cli/batch/row.h"
+#include "common/sheet/xlsx.h"
+
+#define ASSUMED_MAX	4	/* the rows, two prompts and the schema */
+
+/* What inputs.c has seen of a column. */
+struct column_facts {
+	bool	is_used, has_value;
+	bool	has_caption;	/* in place of a link's address */
+};
+
+struct batch_sheet {
+	const char		*name;			/* of a workbook */
+	const char		*encoding;		/* or NULL */
+	const char		*name_column;
+	const char		*text_columns;		/* "a,b" */
+	const char		*attach_columns;
+	const char		*ignored_columns;
+	FILE			*cells;	/* as read, one JSON array a line */
+	char			*columns[ROW_FIELDS_MAX];	/* of cells */
+	size_t			 ncolumns;
+	/* The last one stands for all columns beyond the limit. */
+	struct column_facts	 facts[ROW_FIELDS_MAX + 1];
+	bool			 has_local_path;	/* it was reported */
+	bool			 is_input[ROW_FIELDS_MAX];	/* by column */
+	bool			 is_delimited, has_semicolons;	/* CSV */
+	bool			 has_garbled_rows, has_garbled_options;
+	FILE			*escaped;	/* JSON Lines with \uXXXX */
+	FILE			*workbook;		/* NULL: it is text */
+	/* What the reader has noticed in the workbook. */
+	struct xlsx_report	 report;
+	FILE			*types;			/* of its cells */
+	FILE			*snapshot;	/* its bytes, with --encoding */
+	char			*assumed[ASSUMED_MAX];	/* notes on encodings */
+	size_t			 nassumed;
+	char			*misfit;	/* see encoding_admit() */
+	struct buf		 sources;		/* of its rows */
+	char			 endpoint[128];	/* that a request file names */
+};
+
+/* rows.c: checks the whole file and fills batch.rows, cells and slots */
+int	rows_read(struct batch *);
+int	rows_open_sheet(const struct batch *, struct sheet *, FILE *);
+bool	rows_are_json(const struct batch *, FILE *);
+/* Fills a row from a line of JSON Lines; 0, PO_ERANGE or PO_ENOMEM. */
+int	rows_split_object(struct row *, struct jtext);
+void	rows_clear_object(struct row *);
+/* What a line of a request file wraps; absent for any other line. */
+struct jtext	rows_find_body(const struct batch *, const struct row *,
+		    struct jtext);
+struct slot	*rows_find(const struct batch *, int64_t line);
+void	rows_done(struct batch *);
+
+/* chain.c */
+
+struct chain {
+	char	*title;		/* of the column; NULL: an ordinary sheet */
+	bool	 must_be_used;
+	size_t	 count, named;	/* rows that are left out */
+	char	 names[2000];
+};
+
+/* Whether the output directory is marked as that of a media batch. */
+bool	chain_is_media(const struct batch *);
+int	chain_mark(const struct batch *, const char *title);
+void	chain_begin(struct batch *, struct chain *);
+bool	chain_leaves_out(struct batch *, struct chain *, struct row *);
+/* Names the rows that were left out. */
+void	chain_end(const struct batch *, struct chain *);
+
+/* workbook.c: encoding_open() that also takes .xlsx; NULL after the error */
+FILE	*workbook_open(struct batch *);
+/* The file itself if it is a workbook; else NULL, without an error. */
+FILE	*workbook_open_zip(const char *path);
+/* After a bad header: the table may be on another sheet. */
+void	workbook_name_sheets(const struct batch *);
+FILE	*workbook_convert(const struct batch *, enum xlsx_reading);
+
+/* encoding.c */
+int	encoding_check(const struct batch *);
+/* The decoded text of the rows; NULL after the error. */
+FILE	*encoding_open(struct batch *);
+/*
+ * As decode_text().  With --encoding, *ret_former is the text as releases
+ * before 0.6 read it, or "" if they refused it.
+ */
+int	encoding_decode(struct batch *, const char *what, char **text,
+	    size_t *len, char **ret_former);
+/* Takes {JSON}, FILE or @FILE.  Without ret_former, --encoding is ignored. */
+int	encoding_read_json(struct batch *, const char *word, const char *next,
+	    char **ret, char **ret_former);
+/* Marks the last row as misread if the assumed encoding has garbled it. */
+void	encoding_check_row(struct batch *, const struct row *,
+	    const char *input);
+/* Refuses text that does not fit, unless the command only continues a batch. */
+int	encoding_admit(const struct batch *, bool only_continues);
+void	encoding_report(const struct batch *, FILE *);
+void	encoding_done(struct batch *);
+
+/* check.c: warnings of likely mistakes */
+struct check;
+struct check	*check_new(struct batch *);
+/* Warns once for each column that names files or models to no effect. */
+void	check_columns(struct check *, const struct row *);
+void	check_total(struct check *, const struct row *);
+/* check_end() prints its warning. */
+void	check_units(struct check *, const struct row *);
+/* Whether a word of the command line names this row. */
+bool	check_is_row(const char *word, const struct row *, const char *name);
+/* Whether --redo names this row. */
+bool	check_redo(struct check *, const struct row *, const char *name);
+/* Reports the names of --redo that no row has, returns how many, and frees. */
+size_t	check_end(struct check *, bool is_quiet);
+int	check_endpoint(const struct batch *);
+
+#endif

@@ -1,0 +1,62 @@
+/*
+ * terminal.h - a batch's preview, progress and closing lines.
+ */
+#ifndef PAYONCE_CLI_BATCH_TERMINAL_H
+#define PAYONCE_CLI_BATCH_TERMINAL_H
+
+#include "cli/batch/row.h"
+
+struct progress;
+
+struct batch_terminal {
+	char			*first_input;
+	char			*bare_input;	/* see propose_note_row() */
+	char			*proposal;	/* a prompt for that row */
+	bool			 is_closed;	/* its result was printed */
+};
+
+/* saving.c */
+int	saving_begin(struct batch *);
+/* A line if rows were reused; with --json, members of the result. */
+void	saving_print(struct batch *);
+
+/* propose.c */
+
+#define PROPOSE_NOTE	"  That --prompt sends only this column's cell. Add " \
+			"your instructions to it.\n"
+
+/*
+ * A prompt for the batch's file, which the caller frees.  NULL if the file is
+ * unreadable, or if its rows are requests by the rules' list "requires".  If
+ * that list is absent, no row is taken for a request.
+ */
+char	*propose_prompt(const struct batch *, struct jtext required);
+/* Keeps a first row whose columns are the members of this input. */
+void	propose_note_row(struct batch *, const struct row *, const char *input);
+/* Fails if payonce.batch_add() refuses that row for want of a prompt. */
+int	propose_check(struct batch *);
+/* No column can be a member of an input, but a prompt may name any column. */
+void	propose_for_header(const struct batch *);
+/* After every row has failed, proposes a prompt if they seem to lack one. */
+void	propose_after_failure(const struct batch *);
+
+/* follow.c */
+int	follow_batch(struct batch *);
+
+/* twins.c */
+int	twins_report(struct batch *, FILE *);
+
+/* closing.c */
+
+/* Where the instance ends with the command, waits for its sent requests. */
+void	closing_await(struct batch *);
+/* Leaves the batch's sent requests, if there are any, to its instance. */
+int	closing_stop(struct batch *);
+/* The same for a command that ends early; it says what becomes of them. */
+void	closing_abandon(struct batch *);
+/* Prints that as members of the JSON result. */
+void	closing_put_sent(struct batch *);
+void	closing_advise(struct batch *, const struct progress *,
+	    bool has_answers);
+
+#endif
