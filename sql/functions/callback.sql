@@ -3,6 +3,20 @@
 -- The response itself says more (URLs, the cost).  So a callback that comes
 -- while the task runs is only stored, and is applied if the task is parked.
 
+-- Part of write(): records the callbacks' secrets of the marks that have won.
+CREATE OR REPLACE FUNCTION payonce.expect_callbacks(p_changes payonce.change[],
+    p_won bigint[]) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	INSERT INTO payonce.callback
+	SELECT decode(c.callback, 'hex'), t.id, t.attempt, c.deadline_s
+	  FROM unnest(p_changes) c JOIN payonce.generation_task t ON t.id = c.id
+	 WHERE c.id = ANY (p_won) AND c.callback ~ '^[0-9a-f]{64}$'
+	    ON CONFLICT DO NOTHING;
+END $$;
+
 CREATE OR REPLACE FUNCTION payonce.apply_callbacks(p_host text, p_ids bigint[])
 RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER

@@ -323,79 +323,6 @@ BEGIN
 	PERFORM set_config('payonce.evidence', '', true);
 END $$;
 
--- Marks the carrier and every row, or nothing.  The change is a "mark" of write(),
--- whose "rows" has the bound of each row and the upload.  Release 0.5 sends only
--- the bound of the dearest row.
-CREATE OR REPLACE FUNCTION payonce.mark_carrier(p_owner text, b payonce.vendor_batch,
-    p_change jsonb)
-RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
-AS $$
-DECLARE
-	v_host		text := payonce.host_of(p_owner);
-	v_ids		bigint[] := payonce.lock_rows(b);
-	v_rows		jsonb := (p_change->>'rows')::jsonb;
-	v_refused	bigint[];
-	v_reserved	jsonb;
-	c		payonce.generation_task;
-	e		record;
-BEGIN
-	SELECT * INTO c FROM payonce.generation_task t WHERE t.id = b.carrier;
-	IF (c.status = 'RUNNING' AND c.attempt = 1
-	    AND num_nonnulls(c.submit_started_at, c.cancel_requested_at) = 0
-	    AND c.lease_expires_at > clock_timestamp()
-	    AND v_ids IS NOT NULL AND payonce.barrier_floor() = 0
-	    AND payonce.is_sendable(b)) IS NOT TRUE THEN
-		RETURN false;
-	END IF;
-	IF EXISTS (SELECT FROM payonce.budget) THEN
-		p_change := p_change - 'rows';
-		-- Cheap rows reserve first, so that a dear one keeps none of them waiting.
-		SELECT r.refused, r.reserved INTO v_refused, v_reserved
-		  FROM payonce.reserve(v_host, (SELECT json_agg(p_change
-			|| coalesce(a.bound, '{}') || jsonb_build_object('id', t.id,
-			'token', t.lease_token, 'cost', k.estimate / 2,
-			'currency', k.currency, 'rank', coalesce((a.bound->>'most')::numeric,
-			    (a.bound->>'bound')::numeric),
-			'caveat', CASE WHEN a.bound->'has_caveat' = 'false' THEN NULL
-			    ELSE p_change->'caveat' END))
-		    FROM ROWS FROM (unnest(b.tasks),
-			jsonb_array_elements(v_rows->'bounds')) a(id, bound)
-		    JOIN payonce.generation_task t ON t.id = a.id
-		    JOIN payonce.kind k USING (kind))) r;
-	END IF;
-	-- The refused rows are no longer due, so the others are gathered without them.
-	IF cardinality(v_refused) > 0 THEN
-		PERFORM payonce.requeue_rows(v_host, v_ids, 'batch_unsent', 'released');
-		PERFORM payonce.await_vendor_batches(b.kind);
-		RETURN false;
-	END IF;
-	SELECT p.cost / 2 AS cost, p.currency INTO e FROM payonce.generation_task t,
-	       payonce.estimate(t.kind, t.input, t.model) p WHERE t.id = v_ids[1];
-	-- The host's lease is checked last, since the budgets may have taken long.
-	UPDATE payonce.generation_task t
-	   SET submit_started_at = clock_timestamp(), mark_token = t.lease_token,
-	       key_digest = p_change->>'key_digest',
-	       send_until = clock_timestamp()
-		+ (p_change->>'send_s')::int * interval '1 second',
-	       lookup_until = clock_timestamp()
-		+ nullif((p_change->>'lookup_s')::int, 0) * interval '1 second',
-	       cost_estimated = 0, currency = e.currency, reason = NULL,
-	       detail = NULL, updated_at = clock_timestamp()
-	 WHERE t.id = c.id AND EXISTS (SELECT FROM payonce.host_lease h
-		WHERE h.owner = p_owner AND h.expires_at > clock_timestamp())
-	RETURNING t.* INTO c;
-	IF NOT FOUND THEN
-		RETURN false;
-	END IF;
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
-	    reason, host) VALUES (c.id, c.attempt, c.status, c.status, 'marked', v_host);
-	UPDATE payonce.vendor_batch o SET upload = v_rows #>> '{upload,file}'
-	 WHERE o.carrier = b.carrier;
-	PERFORM payonce.board_rows(v_host, b, v_ids, c, v_reserved, e.cost, e.currency);
-	RETURN true;
-END $$;
-
 -- write() for changes among which are those of carriers.  A carrier's "result" is
 -- a part for apply_lines(), and end_carrier() decides what its "done" means.
 CREATE OR REPLACE FUNCTION payonce.write_carriers(p_owner text, p_changes json)
@@ -405,18 +332,17 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	v_host		text := payonce.host_of(p_owner);
-	v_rest		json[] := '{}'::json[];
+	v_rest		payonce.change[];
 	v_carriers	bigint[] := '{}'::bigint[];
 	b		payonce.vendor_batch;
 	c		payonce.generation_task;
-	a		record;
+	a		payonce.change;
+	v_list		record := payonce.lock_changes(p_changes);
+	v_rechecks	record := payonce.write_rechecks(p_owner, v_list.changes);
 BEGIN
-	a := payonce.write_rechecks(p_owner, p_changes);
-	RETURN QUERY SELECT unnest(a.won), false UNION ALL SELECT unnest(a.busy), true;
-	p_changes := a.rest;
-	FOR a IN SELECT x.*, e.whole FROM json_array_elements(p_changes) e(whole),
-	    json_to_record(e.whole) AS x(op text, id bigint, token bigint, result text)
-	LOOP
+	RETURN QUERY SELECT unnest(v_rechecks.won), false
+	    UNION ALL SELECT unnest(v_list.busy), true;
+	FOREACH a IN ARRAY v_rechecks.rest LOOP
 		SELECT * INTO b FROM payonce.vendor_batch v WHERE v.carrier = a.id;
 		id := a.id;
 		IF b.carrier IS NOT NULL THEN
@@ -425,20 +351,15 @@ BEGIN
 		IF b.carrier IS NULL OR a.op NOT IN ('mark', 'result', 'done', 'reject', 'park')
 		THEN
 			-- A task that is no known carrier must not be marked as one.
-			IF a.op <> 'mark' OR a.whole->'is_carrier' IS NULL THEN
-				v_rest := v_rest || a.whole;
+			IF a.op <> 'mark' OR a.is_carrier IS NULL THEN
+				v_rest := v_rest || a;
 			END IF;
 			CONTINUE;
 		END IF;
-		SELECT * INTO c FROM payonce.generation_task t
-		 WHERE t.id = a.id AND t.lease_token = a.token
-		   FOR NO KEY UPDATE SKIP LOCKED;
-		is_busy := NOT FOUND;
-		IF is_busy THEN
-			RETURN QUERY SELECT t.id, true FROM payonce.generation_task t
-			 WHERE t.id = a.id AND t.lease_token = a.token;
-		ELSIF a.op = 'mark' THEN
-			IF payonce.mark_carrier(p_owner, b, a.whole::jsonb) THEN
+		SELECT * INTO c FROM payonce.generation_task t WHERE t.id = a.id;
+		is_busy := false;
+		IF a.op = 'mark' THEN
+			IF payonce.mark_carrier(p_owner, b, a) THEN
 				RETURN NEXT;
 			END IF;
 		ELSIF a.op = 'result' THEN
@@ -453,7 +374,7 @@ BEGIN
 			    c.cancel_requested_at IS NOT NULL);
 			RETURN NEXT;
 		ELSE
-			v_rest := v_rest || payonce.end_carrier(v_host, b, c, a.whole);
+			v_rest := v_rest || payonce.end_carrier(v_host, b, c, a);
 		END IF;
 	END LOOP;
 	IF cardinality(v_rest) > 0 THEN

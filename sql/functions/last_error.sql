@@ -5,25 +5,19 @@
 
 -- Part of write().  A change with "request" and "error" sets the column; one without
 -- "error" clears it if it is about that request.
-CREATE OR REPLACE FUNCTION payonce.note_errors(p_changes json) RETURNS void
+CREATE OR REPLACE FUNCTION payonce.note_errors(p_changes payonce.change[]) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
     SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
 BEGIN
-	WITH changed AS MATERIALIZED (
-		SELECT t.id, a.request || ': ' || a.error AS error
-		  FROM json_to_recordset(p_changes) AS a(id bigint, token bigint,
-			request text, error text)
-		  JOIN payonce.generation_task t ON t.id = a.id
-		   AND t.lease_token = a.token
-		 WHERE t.status IN ('RUNNING', 'SUBMITTED', 'OUTCOME_UNKNOWN')
-		   AND CASE WHEN a.error IS NULL
-			THEN starts_with(t.last_error, a.request || ': ')
-			ELSE t.last_error IS DISTINCT FROM a.request || ': ' || a.error END
-		 ORDER BY t.id FOR NO KEY UPDATE OF t SKIP LOCKED)
-	UPDATE payonce.generation_task t SET last_error = c.error
-	  FROM changed c WHERE t.id = c.id;
+	UPDATE payonce.generation_task t SET last_error = c.request || ': ' || c.error
+	  FROM unnest(p_changes) c
+	 WHERE t.id = c.id AND c.request IS NOT NULL
+	   -- IS TRUE keeps the planner from reading all tasks in flight.
+	   AND (t.status IN ('RUNNING', 'SUBMITTED', 'OUTCOME_UNKNOWN')) IS TRUE
+	   AND CASE WHEN c.error IS NULL THEN starts_with(t.last_error, c.request || ': ')
+		ELSE t.last_error IS DISTINCT FROM c.request || ': ' || c.error END;
 END $$;
 
 -- The error that concerns a task.  For a row of a vendor batch it is its carrier's.

@@ -148,7 +148,7 @@ END $$;
 -- Moves a parked task on, because the provider has shown a request or result that
 -- is its own.  It keeps its lease token, its cancel and whoever adopted it.
 CREATE OR REPLACE FUNCTION payonce.end_parking(p_owner text, p_task bigint,
-    p_change json) RETURNS void
+    p_change payonce.change) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
@@ -161,15 +161,15 @@ BEGIN
 	UPDATE payonce.generation_task g
 	   SET status = 'SUBMITTED', reason = NULL, detail = NULL,
 	       parked_at = NULL, lease_owner = p_owner, lease_expires_at = 'infinity',
-	       remote_request_id = coalesce(g.remote_request_id, p_change->>'request_id'),
-	       result = CASE WHEN p_change->>'op' <> 'record' THEN g.result END,
-	       poll_url = coalesce(g.poll_url, p_change->>'poll_url'),
-	       result_url = coalesce(g.result_url, p_change->>'result_url'),
-	       cancel_url = coalesce(g.cancel_url, p_change->>'cancel_url'),
-	       cost_actual = coalesce(g.cost_actual, (p_change->>'cost')::numeric),
-	       currency = coalesce(p_change->>'currency', g.currency),
+	       remote_request_id = coalesce(g.remote_request_id, p_change.request_id),
+	       result = CASE WHEN p_change.op <> 'record' THEN g.result END,
+	       poll_url = coalesce(g.poll_url, p_change.poll_url),
+	       result_url = coalesce(g.result_url, p_change.result_url),
+	       cancel_url = coalesce(g.cancel_url, p_change.cancel_url),
+	       cost_actual = coalesce(g.cost_actual, p_change.cost),
+	       currency = coalesce(p_change.currency, g.currency),
 	       submitted_at = coalesce(g.submitted_at, v_now), send_until = NULL,
-	       poll_deadline_at = v_now + coalesce((p_change->>'deadline_s')::int, 3600)
+	       poll_deadline_at = v_now + coalesce(p_change.deadline_s, 3600)
 		* interval '1 second',
 	       updated_at = v_now
 	 WHERE g.id = p_task RETURNING g.* INTO t;
@@ -185,15 +185,15 @@ END $$;
 
 -- Records how a change ends a task's free steps, whether in a recheck or before
 -- the task parks.
-CREATE OR REPLACE FUNCTION payonce.note_finding(p_change json, p_finding text,
+CREATE OR REPLACE FUNCTION payonce.note_finding(p_change payonce.change, p_finding text,
     p_match json DEFAULT NULL) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
 	INSERT INTO payonce.recheck (task_id, token, is_open, finding, key_digest, match)
-	VALUES ((p_change->>'id')::bigint, (p_change->>'token')::bigint, false, p_finding,
-	    p_change->>'key_digest', p_match)
+	VALUES (p_change.id, p_change.token, false, p_finding,
+	    p_change.key_digest, p_match)
 	    ON CONFLICT (task_id) DO UPDATE
 	   SET token = excluded.token, updated_at = excluded.updated_at, is_open = false,
 	       owner = NULL, finding = excluded.finding, key_digest = excluded.key_digest,
@@ -203,85 +203,74 @@ END $$;
 -- Applies a change of write() to a parked task.  Returns false if the change is
 -- evidence: then the task is SUBMITTED, and the change is still to be written.
 CREATE OR REPLACE FUNCTION payonce.write_recheck(p_owner text, t payonce.generation_task,
-    c json) RETURNS boolean
+    c payonce.change) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
-DECLARE
-	v_op	text := c->>'op';
 BEGIN
-	PERFORM payonce.note_errors(json_build_array(c));
-	IF v_op IN ('done', 'fail') OR (v_op = 'result' AND t.result IS NULL)
-	    OR (v_op = 'record' AND c->'echo' IS NULL) THEN
+	PERFORM payonce.note_errors(ARRAY[c]);
+	IF c.op IN ('done', 'fail') OR (c.op = 'result' AND t.result IS NULL)
+	    OR (c.op = 'record' AND c.echo IS NULL) THEN
 		PERFORM payonce.end_parking(p_owner, t.id, c);
 		RETURN false;
-	ELSIF v_op = 'record' THEN
+	ELSIF c.op = 'record' THEN
 		-- A match by the input is not an id of ours, so a person adopts it.
 		PERFORM payonce.note_finding(c, CASE WHEN payonce.other_owner(t.id,
-		    c->>'request_id', c->'echo') IS NULL THEN 'match' ELSE 'ambiguous' END,
-		    (c::jsonb || jsonb_build_object('attempt', t.attempt))::json);
-	ELSIF v_op = 'result' THEN
-		UPDATE payonce.generation_task g SET result = payonce.safe_jsonb(c->>'result'),
-		       files_host = payonce.host_with(c->>'result', payonce.host_of(p_owner)),
-		       cost_actual = coalesce((c->>'cost')::numeric, g.cost_actual),
-		       currency = coalesce(c->>'currency', g.currency)
+		    c.request_id, c.echo) IS NULL THEN 'match' ELSE 'ambiguous' END,
+		    (jsonb_strip_nulls(to_jsonb(c)) || jsonb_build_object('attempt', t.attempt))::json);
+	ELSIF c.op = 'result' THEN
+		UPDATE payonce.generation_task g SET result = payonce.safe_jsonb(c.result),
+		       files_host = payonce.host_with(c.result, payonce.host_of(p_owner)),
+		       cost_actual = coalesce(c.cost, g.cost_actual),
+		       currency = coalesce(c.currency, g.currency)
 		 WHERE g.id = t.id;
-	ELSIF v_op = 'expire' AND c->'key_digest' IS NULL THEN
+	ELSIF c.op = 'expire' AND c.key_digest IS NULL THEN
 		-- The worker has died or was stopped.  Three hosts or workers may try.
 		UPDATE payonce.recheck r SET owner = NULL, is_open = r.claims < 3
 		 WHERE r.task_id = t.id;
 	ELSE
-		PERFORM payonce.note_finding(c, c->>'finding');
+		PERFORM payonce.note_finding(c, c.finding);
 		-- After a look-up, the reason still says how the response was lost.
-		UPDATE payonce.generation_task g SET reason = c->>'reason', detail = c->>'detail'
-		 WHERE g.id = t.id AND v_op = 'park' AND c->>'reason' !~ '^lookup_'
+		UPDATE payonce.generation_task g SET reason = c.reason, detail = c.detail
+		 WHERE g.id = t.id AND c.op = 'park' AND c.reason !~ '^lookup_'
 		   AND num_nonnulls(t.remote_request_id, t.result) > 0;
 		INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
 		    reason, detail, host)
-		VALUES (t.id, t.attempt, t.status, t.status, coalesce(c->>'reason',
-		    'lookup_failed'), c->>'detail', payonce.host_of(p_owner));
+		VALUES (t.id, t.attempt, t.status, t.status, coalesce(c.reason,
+		    'lookup_failed'), c.detail, payonce.host_of(p_owner));
 	END IF;
 	RETURN true;
 END $$;
 
--- Takes the changes of rechecks out of those of write(), and records the findings
--- of tasks that park.  won and busy are what write() returns for the former.
-CREATE OR REPLACE FUNCTION payonce.write_rechecks(p_owner text, p_changes json,
-    OUT rest json, OUT won bigint[], OUT busy bigint[])
+-- Takes the changes of rechecks out of those of lock_changes(), and records the
+-- findings of tasks that park.  won is what write() returns for the former.
+CREATE OR REPLACE FUNCTION payonce.write_rechecks(p_owner text, p_changes payonce.change[],
+    OUT rest payonce.change[], OUT won bigint[])
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 DECLARE
 	a	record;
 	t	payonce.generation_task;
-	v_taken	bigint[];
+	v_taken	bigint[] := '{}'::bigint[];
 BEGIN
-	FOR a IN SELECT x.*, e.change, r.is_open
-		  FROM json_array_elements(p_changes) e(change)
-		 CROSS JOIN json_to_record(e.change) AS x(op text, id bigint, token bigint)
+	FOR a IN SELECT c.op, c.id, c.finding, c AS change, r.is_open FROM unnest(p_changes) c
 		  LEFT JOIN LATERAL (SELECT o.is_open FROM payonce.recheck o
-			WHERE o.task_id = x.id AND o.token = x.token OFFSET 0) r ON true
-		 WHERE r.is_open AND x.op NOT IN ('progress', 'error')
-		    OR (x.op = 'park' AND e.change->'key_digest' IS NOT NULL)
-		 ORDER BY x.id
+			WHERE o.task_id = c.id AND o.token = c.token OFFSET 0) r ON true
+		 WHERE r.is_open AND c.op NOT IN ('progress', 'error')
+		    OR (c.op = 'park' AND c.key_digest IS NOT NULL)
 	LOOP
-		SELECT * INTO t FROM payonce.generation_task g
-		 WHERE g.id = a.id AND g.lease_token = a.token FOR NO KEY UPDATE SKIP LOCKED;
-		IF NOT FOUND THEN
-			busy := busy || ARRAY(SELECT g.id FROM payonce.generation_task g
-			    WHERE g.id = a.id AND g.lease_token = a.token);
-		ELSIF (CASE WHEN a.is_open AND t.status = 'OUTCOME_UNKNOWN'
+		SELECT * INTO t FROM payonce.generation_task g WHERE g.id = a.id;
+		IF (CASE WHEN a.is_open AND t.status = 'OUTCOME_UNKNOWN'
 		    THEN payonce.write_recheck(p_owner, t, a.change) END) THEN
 			v_taken := v_taken || a.id;
 			-- If a match by the input won, the supervisor would poll it.
 			won := CASE a.op WHEN 'record' THEN won ELSE won || a.id END;
 		ELSIF a.op <> 'result' THEN
 			-- A recheck that has found a result lasts until that is saved.
-			PERFORM payonce.note_finding(a.change, a.change->>'finding');
+			PERFORM payonce.note_finding(a.change, a.finding);
 		END IF;
 	END LOOP;
-	PERFORM payonce.resend(v_taken, false) WHERE v_taken IS NOT NULL;
-	rest := CASE WHEN cardinality(v_taken || busy) > 0 THEN (
-	    SELECT coalesce(json_agg(e.change), '[]') FROM json_array_elements(p_changes) e(change)
-	     WHERE (e.change->>'id')::bigint <> ALL (v_taken || busy)) ELSE p_changes END;
+	PERFORM payonce.resend(v_taken, false) WHERE v_taken <> '{}';
+	rest := ARRAY(SELECT c FROM unnest(p_changes) c WHERE c.id <> ALL (v_taken));
 END $$;

@@ -272,34 +272,32 @@ END $$;
 -- Prepares the changes of write().  A covered task whose request is over parks
 -- instead of being looked up, unless its idempotency key makes a repeat free, or
 -- looks_up_first() applies.
-CREATE OR REPLACE FUNCTION payonce.park_for_resend(p_changes json) RETURNS json
-LANGUAGE plpgsql SECURITY DEFINER
+CREATE OR REPLACE FUNCTION payonce.park_for_resend(p_changes payonce.change[])
+RETURNS payonce.change[] LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	v_ids	bigint[];
+	c	payonce.change;
 BEGIN
-	WITH new AS (
+	IF NOT EXISTS (SELECT FROM payonce.kind k WHERE k.resend_by IS NOT NULL) THEN
+		RETURN p_changes;
+	END IF;
+	FOR i IN 1 .. cardinality(p_changes) LOOP
+		c := p_changes[i];
+		CONTINUE WHEN c.op NOT IN ('park', 'expire');
 		INSERT INTO payonce.unannounced
 		SELECT t.id, t.attempt, clock_timestamp() + interval '1 minute'
-		  FROM json_to_recordset(p_changes)
-			AS a(op text, id bigint, token bigint, reason text)
-		  JOIN payonce.generation_task t ON t.id = a.id
-		   AND t.lease_token = a.token
-		 WHERE CASE WHEN t.status = 'RUNNING' AND (a.op = 'park'
-			OR (a.op = 'expire' AND payonce.request_is_over(a.reason)
-			AND NOT payonce.looks_up_first(t)
+		  FROM payonce.generation_task t
+		 WHERE t.id = c.id AND CASE WHEN t.status = 'RUNNING' AND (c.op = 'park'
+			OR (payonce.request_is_over(c.reason) AND NOT payonce.looks_up_first(t)
 			AND (t.idempotency_expires_at > now()) IS NOT TRUE))
 			THEN payonce.resend_cost(t) IS NOT NULL END
-		    ON CONFLICT (task_id, attempt)
-		    DO UPDATE SET due_at = excluded.due_at
-		RETURNING task_id)
-	SELECT array_agg(n.task_id) INTO v_ids FROM new n;
-	RETURN (SELECT json_agg(CASE WHEN c.change->>'op' = 'expire'
-		AND (c.change->>'id')::bigint = ANY (v_ids)
-		THEN (c.change::jsonb || '{"op": "park"}')::json
-		ELSE c.change END ORDER BY c.n)
-	  FROM json_array_elements(p_changes) WITH ORDINALITY c(change, n));
+		    ON CONFLICT (task_id, attempt) DO UPDATE SET due_at = excluded.due_at;
+		CONTINUE WHEN NOT FOUND;
+		c.op := 'park';
+		p_changes[i] := c;
+	END LOOP;
+	RETURN p_changes;
 END $$;
 
 -- Applies the decision to all parked tasks, and announces those that it left.

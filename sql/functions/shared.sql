@@ -136,24 +136,27 @@ END $$;
 
 -- What payonce.write() makes of ids that were found by their inputs: where
 -- another task may own one, its task parks.
-CREATE OR REPLACE FUNCTION payonce.judge_found(p_changes json) RETURNS json
-LANGUAGE sql SECURITY DEFINER
+CREATE OR REPLACE FUNCTION payonce.judge_found(p_changes payonce.change[])
+RETURNS payonce.change[] LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off AS $$
-	SELECT json_agg(CASE WHEN o.other IS NULL THEN c.change
-	    ELSE json_build_object('op', 'park', 'id', c.change->'id',
-		'token', c.change->'token', 'echo', c.change->'echo',
-		'reason', 'lookup_shared', 'detail', format('it shows %s, '
-		'which may be that of task %s', c.change->>'request_id',
-		o.other)) END ORDER BY c.n)
-	  FROM json_array_elements(p_changes) WITH ORDINALITY c(change, n)
-	  LEFT JOIN LATERAL (
-		SELECT payonce.other_owner(t.id, c.change->>'request_id',
-		    c.change->'echo') AS other
+DECLARE
+	c	payonce.change;
+	v_other	bigint;
+BEGIN
+	FOR i IN 1 .. cardinality(p_changes) LOOP
+		c := p_changes[i];
+		CONTINUE WHEN c.echo IS NULL;
+		SELECT payonce.other_owner(t.id, c.request_id, c.echo) INTO v_other
 		  FROM payonce.generation_task t
-		 WHERE t.id = (c.change->>'id')::bigint
-		   AND t.status = 'RUNNING'
-		   AND c.change->>'echo' IS NOT NULL) o ON true
-$$;
+		 WHERE t.id = c.id AND (t.status = 'RUNNING') IS TRUE;
+		CONTINUE WHEN v_other IS NULL;
+		p_changes[i] := json_populate_record(NULL::payonce.change,
+		    json_build_object('op', 'park', 'id', c.id, 'token', c.token,
+		    'echo', c.echo, 'reason', 'lookup_shared', 'detail', format(
+		    'it shows %s, which may be that of task %s', c.request_id, v_other)));
+	END LOOP;
+	RETURN p_changes;
+END $$;
 
 -- Adopts the requests that a search of the providers has found, unless another
 -- task has one or could own it.  p_found is described in cli/try/search.c.

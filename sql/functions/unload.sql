@@ -226,39 +226,46 @@ END $$;
 -- the numbers of the rows that the worker found no clear line for ("missing"), the
 -- vendor's message ("why"), and whether its counts cover all lines ("is_counted").
 CREATE OR REPLACE FUNCTION payonce.end_carrier(p_host text, b payonce.vendor_batch,
-    c payonce.generation_task, p_change json)
-RETURNS json LANGUAGE plpgsql SECURITY DEFINER
+    c payonce.generation_task, p_change payonce.change)
+RETURNS payonce.change LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 DECLARE
-	v_op	text := p_change->>'op';
-	v_said	jsonb := payonce.safe_jsonb(p_change->>'result')->'output';
+	v_op	text := p_change.op;
+	v_said	jsonb := payonce.safe_jsonb(p_change.result)->'output';
 	v_left	int;
 BEGIN
 	IF v_op = 'reject' AND NOT b.is_open AND c.status = 'RUNNING' THEN
 		-- It was claimed only to delete its upload.
 		PERFORM payonce.cancel(c.id);
-		RETURN p_change::jsonb || '{"op": "release"}';
+		p_change.op := 'release';
+		RETURN p_change;
 	ELSIF v_op = 'reject' OR (v_op = 'park'
-	    AND p_change->>'reason' IS DISTINCT FROM 'results_expired') THEN
+	    AND p_change.reason IS DISTINCT FROM 'results_expired') THEN
 		RETURN p_change;
 	END IF;
 	-- A failover has lost lines that were saved, so the next claim reads them again.
 	IF v_said ? 'missing' AND NOT payonce.may_be_resent(b) AND EXISTS (SELECT
 	    FROM payonce.rows_of(b) r WHERE NOT v_said->'missing' @> to_jsonb(r.n)) THEN
-		RETURN json_build_object('op', 'expire', 'id', c.id, 'token', c.lease_token);
+		RETURN json_populate_record(NULL::payonce.change,
+		    json_build_object('op', 'expire', 'id', c.id, 'token', c.lease_token));
 	END IF;
 	IF (v_op = 'park' OR v_said->'missing' <> '[]') AND payonce.may_gather() THEN
 		PERFORM payonce.drop_unwanted(p_host, b, c, (v_said->'is_counted' = 'true') IS TRUE);
 	END IF;
 	SELECT count(*) INTO v_left FROM payonce.rows_of(b);
-	RETURN CASE WHEN v_left = 0 THEN p_change::jsonb || '{"op": "done", "cost": 0,
-		"result": "{\"output\": {}, \"artifacts\": []}"}'
-	    WHEN v_op = 'park' THEN p_change::jsonb
-	    ELSE p_change::jsonb - '{result,cost}'::text[] || jsonb_build_object('op', 'park',
-		'reason', 'lines_missing', 'detail', format('no clear result for %s of its '
-		'%s rows%s', v_left, cardinality(b.tasks),
-		'; the vendor says ' || nullif(v_said->>'why', ''))) END;
+	IF v_left = 0 THEN
+		p_change.op := 'done';
+		p_change.cost := 0;
+		p_change.result := '{"output": {}, "artifacts": []}';
+	ELSIF v_op <> 'park' THEN
+		p_change.op := 'park';
+		p_change.cost := NULL;
+		p_change.reason := 'lines_missing';
+		p_change.detail := format('no clear result for %s of its %s rows%s', v_left,
+		    cardinality(b.tasks), '; the vendor says ' || nullif(v_said->>'why', ''));
+	END IF;
+	RETURN p_change;
 END $$;
 
 -- The id that a person gave is not that of this carrier's vendor batch.  Without it,

@@ -1,7 +1,7 @@
 /*
  * write.c - a batch of transitions as the parameters of one statement.
  *
- * What a task's op needs, payonce.write() says (write.sql); a receipt
+ * What a task's op needs, the type payonce.change says; a receipt
  * goes to apply_receipts().  Parameters only.
  */
 #include "supervisor/db/db.h"

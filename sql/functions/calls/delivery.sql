@@ -55,7 +55,7 @@ END $$;
 -- Cancels the tasks that are about to be marked although nobody can receive their
 -- response: calls without a key whose caller or gateway is gone.  Until then
 -- they keep their place in the queue for a retry.  p_changes is that of write().
-CREATE OR REPLACE FUNCTION payonce.cancel_abandoned(p_host text, p_changes json)
+CREATE OR REPLACE FUNCTION payonce.cancel_abandoned(p_host text, p_changes payonce.change[])
 RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -64,18 +64,16 @@ DECLARE
 	v_ids	bigint[];
 BEGIN
 	-- Most calls are too young for gateway_is_gone(), or no calls at all.
-	IF NOT EXISTS (SELECT
-	    FROM json_to_recordset(p_changes) AS a(op text, id bigint)
+	IF NOT EXISTS (SELECT FROM unnest(p_changes) a
 	    JOIN payonce.call c ON c.task_id = a.id
 	   WHERE a.op = 'mark' AND (c.gateway IS NULL
 	      OR c.made_at < payonce.gateway_cutoff())) THEN
 		RETURN;
 	END IF;
-	v_ids := ARRAY(SELECT t.id
-	    FROM json_to_recordset(p_changes) AS a(op text, id bigint, token bigint)
+	v_ids := ARRAY(SELECT t.id FROM unnest(p_changes) a
 	    JOIN payonce.call c ON c.task_id = a.id
 	    JOIN payonce.generation_task t ON t.id = a.id
-	   WHERE a.op = 'mark' AND t.lease_token = a.token
+	   WHERE a.op = 'mark'
 	     AND (t.status = 'RUNNING') IS TRUE AND t.submit_started_at IS NULL
 	     AND NOT c.is_answered
 	     AND (c.gateway IS NULL OR payonce.gateway_is_gone(c))
@@ -86,7 +84,7 @@ BEGIN
 		 WHERE p.task_id = t.id AND p.action = 'requeue'
 		 ORDER BY p.id DESC LIMIT 1), t.dedupe_key IS NULL
 		OR payonce.run_is_left(t.job_id, t.dedupe_key))
-	     FOR NO KEY UPDATE OF t, c SKIP LOCKED);
+	     FOR NO KEY UPDATE OF c SKIP LOCKED);
 	PERFORM payonce.cancel_unsent_calls(p_host, v_ids);
 END $$;
 

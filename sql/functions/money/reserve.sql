@@ -9,6 +9,17 @@ BEGIN
 	PERFORM pg_advisory_xact_lock('payonce.budget'::regclass::oid::int, 0);
 END $$;
 
+CREATE OR REPLACE FUNCTION payonce.has_budget(p_task bigint) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.generation_task t,
+		payonce.budgets_of(payonce.task_head(t.id, t.kind, t.provider, NULL, NULL, NULL,
+		    t.customer, t.job_id))
+	     WHERE t.id = p_task);
+END $$;
+
 -- Defers one task, without holding its kind or its customer's other tasks.
 CREATE OR REPLACE FUNCTION payonce.defer_for_budget(p_id bigint,
     b payonce.budget, p_cause text, p_until timestamptz, p_why text)
@@ -299,7 +310,8 @@ BEGIN
 	 ORDER BY b.estimate DESC, b.name LIMIT 1;
 END $$;
 
--- Called by write() with its changes.  refused: the marks that do not fit.
+-- Admits the marks among these changes, in their order.  The caller has checked the
+-- tokens and locked the rows.  refused: the marks that do not fit.
 -- reserved: {task: [amount, currency, is_guess]} for those that a hard limit admits.
 --
 -- A request that states no bound has a maximum (most) above its bound.  It is
@@ -309,13 +321,13 @@ END $$;
 -- A change with a guess and a caveat has a guessed bound (guess.sql).  Without the
 -- caveat, its bound is the model's documented maximum.  Where a person has stated an
 -- amount, the guess is an ordinary approximate bound in both cases.
-CREATE OR REPLACE FUNCTION payonce.reserve(p_host text, p_changes json,
+CREATE OR REPLACE FUNCTION payonce.reserve(p_host text, p_changes payonce.change[],
     OUT refused bigint[], OUT reserved jsonb)
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	m		record;
+	m		payonce.change;
 	l		record;
 	t		payonce.generation_task;
 	b		payonce.budget;
@@ -335,19 +347,15 @@ BEGIN
 	refused := '{}';
 	reserved := '{}';
 	<<marks>>
-	FOR m IN SELECT c.* FROM json_to_recordset(p_changes) AS c(op text,
-		    id bigint, token bigint, cost numeric, currency text,
-		    is_quoted boolean, bound numeric, most numeric,
-		    bound_in text, caveat text, guess numeric, rank numeric)
-		  WHERE c.op = 'mark' ORDER BY c.rank, c.id
-	LOOP
+	FOREACH m IN ARRAY p_changes LOOP
+		CONTINUE WHEN m.op <> 'mark';
 		SELECT g.id, g.kind, g.provider, g.model, g.customer, g.job_id,
 		    g.created_at, g.attempt
 		  INTO t.id, t.kind, t.provider, t.model, t.customer, t.job_id,
 		    t.created_at, t.attempt
 		  FROM payonce.generation_task g
-		 WHERE g.id = m.id AND g.lease_token = m.token
-		   AND g.status = 'RUNNING' AND g.submit_started_at IS NULL;
+		 WHERE g.id = m.id
+		   AND (g.status = 'RUNNING' AND g.submit_started_at IS NULL) IS TRUE;
 		CONTINUE WHEN NOT FOUND;
 		IF v_loads IS NULL THEN
 			CONTINUE WHEN NOT EXISTS (

@@ -68,8 +68,8 @@ hammer(PGconn *db, int which)
 		pgtest_exec(db, "SELECT payonce.write('h', json_agg("
 		    "json_build_object('op', CASE WHEN id %% 2 = 0 THEN"
 		    " 'result' ELSE 'progress' END, 'id', id, 'token', token,"
-		    " 'result', '{\"r\":%d}'))) FROM a, unnest(i, k)"
-		    " u(id, token)", which * 1000 + round);
+		    " 'result', '{\"r\":%d}', 'permille', 500))) FROM a,"
+		    " unnest(i, k) u(id, token)", which * 1000 + round);
 	}
 }
 
@@ -90,8 +90,8 @@ START_TEST(opposite_orders_never_deadlock)
 		join(pids[i]);
 	/* everything really took part */
 	ck_assert_int_eq(pgtest_int(db, "SELECT count(*) FROM"
-	    " payonce.generation_task WHERE result IS NOT NULL AND status ="
-	    " 'RUNNING'"), NTASKS);
+	    " payonce.generation_task WHERE status = 'RUNNING' AND CASE id %% 2"
+	    " WHEN 0 THEN result IS NOT NULL ELSE progress = 0.5 END"), NTASKS);
 	PQfinish(db);
 }
 END_TEST

@@ -101,8 +101,12 @@ class Task:
 
     def write(self, op, **members):
         """Returns whether the change has won."""
-        change = {"op": op, "id": self.id, "token": self.token} | CHANGES[op] | members
-        return bool(db.rows(f"SELECT FROM payonce.{self.writer}('a', %s) WHERE NOT is_busy", json.dumps([change])))
+        return bool(self.write_list(op, **members))
+
+    def write_list(self, *ops, **members):
+        """Sends one list, and returns how many of its changes have won."""
+        changes = [{"op": op, "id": self.id, "token": self.token} | CHANGES[op] | members for op in ops]
+        return len(db.rows(f"SELECT FROM payonce.{self.writer}('a', %s) WHERE NOT is_busy", json.dumps(changes)))
 
     def recheck(self):
         assert db.execute("SELECT payonce.request_rechecks(ARRAY[%s::bigint])", self.id) == "1", "no free step"
@@ -161,6 +165,13 @@ class Mark(Case):
         for make, in self.each([Task, Carrier]):
             self.assertFalse(make("mark").write("mark"), make)
 
+    def test_a_list_that_names_a_task_twice_wins_it_once(self):
+        for make, other, order in self.each([Task, Carrier], CHANGES, [1, -1]):
+            task, ops = make(), ["mark", other][::order]
+            self.assertEqual(task.write_list(*ops), 1, (make, ops))
+            self.assertIsNotNone(row(task.id)["submit_started_at"], (make, ops))
+            self.assertEqual(task.write_list(*ops), 0, (make, ops))
+
     def test_it_needs_both_leases(self):
         """They expire after the transaction has begun, while those of other owners last."""
         for make, expire in self.each([Task, Carrier], [expire_host, expire_tasks]):
@@ -170,6 +181,46 @@ class Mark(Case):
             before = snapshot()
             self.assertFalse(task.write("mark"), (make, expire))
             self.assertEqual(snapshot(), before)
+
+
+class Lists(Case):
+    def test_a_repeated_list_changes_nothing(self):
+        cases = [(op, {}) for op in CHANGES if op != "mark"] + [
+            ("expire", {"reason": "no_answer"}), ("expire", {"reason": "http_500"})]
+        for (op, members), in self.each(cases):
+            task = Task("mark")
+            has_won, before = task.write(op, key_digest=None, **members), snapshot()
+            self.assertEqual(task.write(op, key_digest=None, **members), has_won, op)
+            self.assertEqual(snapshot(), before, op)
+
+    def test_a_death_ends_the_backoff_of_an_expired_lease(self):
+        task = Task("mark")
+        db.execute("UPDATE payonce.generation_task SET submit_started_at = now() - interval '1 day'")
+        task.write("expire", reason="no_answer")
+        self.assertEqual(claim("b"), [])
+        task.write("expire")
+        self.assertEqual(len(claim("b")), 1)
+
+    def test_a_change_reads_neither_other_tasks_nor_its_input(self):
+        def reads():
+            return db.rows("""SELECT seq_tup_read + idx_tup_fetch AS rows,
+                pg_stat_get_xact_blocks_fetched(reltoastrelid) AS toast
+                FROM pg_stat_xact_user_tables s JOIN pg_class ON oid = relid WHERE s.relname = 'generation_task'""")[0]
+
+        db.execute("""SELECT payonce.enqueue('image', jsonb_build_object('text', (
+            SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n))) FROM generate_series(1, 100)""")
+        db.execute("ANALYZE payonce.generation_task")
+        task = Task.__new__(Task)
+        claimed = claim("a")
+        db.execute("SELECT payonce.enqueue('other', '{}') FROM generate_series(1, 1000)")
+        db.execute("ANALYZE payonce.generation_task (id)")
+        task.id, task.token = claimed[0]["id"], claimed[0]["lease_token"]
+        for op in "error", "mark", "record", "progress", "result", "expire":
+            before = reads()
+            task.write(op)
+            after = reads()
+            self.assertLess(after["rows"] - before["rows"], 20, op)
+            self.assertEqual(after["toast"], before["toast"], op)
 
 
 class Recovery(Case):
