@@ -13,3 +13,9 @@ lint: $(BUILT_SOURCES) config.h payonce$(EXEEXT)
 	@LINT_CC='$(CC)' LINT_CFLAGS="$$(printf "'%s' " $(DEFS) \
 	    $(libtest_a_CPPFLAGS) $(AM_CFLAGS:-f%=) $(CHECK_CFLAGS) \
 	    $(CONFUSE_CFLAGS) $(MSGPACK_CFLAGS))" $(srcdir)/tools/lint $(FILES)
+
+TESTS += tools/check-schema
+EXTRA_DIST += tools/check-schema tools/schema.sql sql/schema.sql
+.PHONY: schema
+schema: payonce$(EXEEXT)
+	$(srcdir)/tools/check-schema --update

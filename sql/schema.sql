@@ -1,0 +1,1047 @@
+-- schema.sql - the current tables, indexes, triggers and types of the schema payonce.
+--
+-- `make schema` generates this file, which is only for reading.  `payonce migrate`
+-- creates the schema from migrations/ and functions/, which have the comments.
+
+CREATE TYPE task_status AS ENUM ('WAITING', 'PENDING', 'RUNNING', 'SUBMITTED', 'SUCCEEDED', 'FAILED', 'CANCELED', 'OUTCOME_UNKNOWN');
+
+CREATE TABLE generation_task (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	job_id bigint,
+	step text,
+	customer text,
+	kind text NOT NULL,
+	provider text,
+	model text,
+	status task_status NOT NULL DEFAULT 'PENDING'::task_status,
+	reason text,
+	detail text,
+	priority smallint NOT NULL DEFAULT 100,
+	turn bigint NOT NULL DEFAULT 0,
+	run_at timestamp with time zone NOT NULL DEFAULT now(),
+	due boolean NOT NULL DEFAULT true,
+	dedupe_key text,
+	input jsonb NOT NULL,
+	sent_input jsonb,
+	parent_count integer NOT NULL DEFAULT 0,
+	files_host text NOT NULL DEFAULT ''::text,
+	lease_owner text,
+	lease_token bigint,
+	lease_expires_at timestamp with time zone,
+	requeues integer NOT NULL DEFAULT 0,
+	attempt integer NOT NULL DEFAULT 1,
+	submit_started_at timestamp with time zone,
+	mark_token bigint,
+	send_until timestamp with time zone,
+	remote_request_id text,
+	submitted_at timestamp with time zone,
+	poll_url text,
+	result_url text,
+	cancel_url text,
+	poll_deadline_at timestamp with time zone,
+	own_id text,
+	idempotency_key text,
+	idempotency_expires_at timestamp with time zone,
+	lookup_until timestamp with time zone,
+	fetch_before timestamp with time zone,
+	progress real,
+	progress_note text,
+	cancel_requested_at timestamp with time zone,
+	cost_estimated numeric,
+	cost_actual numeric,
+	currency text,
+	result jsonb,
+	result_at timestamp with time zone,
+	parked_at timestamp with time zone,
+	decided_by text,
+	created_at timestamp with time zone NOT NULL DEFAULT now(),
+	updated_at timestamp with time zone NOT NULL DEFAULT now(),
+	finished_at timestamp with time zone,
+	input_json json,
+	attachments text[],
+	retried_as bigint,
+	trace_id text,
+	purged_at timestamp with time zone,
+	cost_bound numeric,
+	last_error text,
+	key_digest text,
+	progress_code text,
+	wait_budget text,
+	wait_cause text,
+	is_guess boolean,
+	wait_amount numeric,
+	PRIMARY KEY (id),
+	CHECK (columns_fit(status, reason, lease_owner, lease_token, lease_expires_at, submit_started_at, remote_request_id, submitted_at, result, cancel_requested_at, parked_at, finished_at))
+) WITH (fillfactor=70, autovacuum_vacuum_scale_factor=0.02, autovacuum_analyze_scale_factor=0.02);
+CREATE INDEX task_answered ON generation_task (finished_at) WHERE remote_request_id IS NULL AND provider IS NOT NULL AND finished_at IS NOT NULL;
+CREATE INDEX task_attachments ON generation_task USING gin (attachments) WHERE attachments IS NOT NULL;
+CREATE INDEX task_child ON generation_task (id) WHERE status = 'WAITING'::task_status;
+CREATE INDEX task_content ON generation_task (id) WHERE finished_at IS NOT NULL AND purged_at IS NULL;
+CREATE INDEX task_customer ON generation_task (kind, COALESCE(customer, ''::text), files_host, priority, turn) WHERE status = 'PENDING'::task_status AND due AND turn > 0;
+CREATE UNIQUE INDEX task_dedupe ON generation_task (dedupe_key) WHERE dedupe_key IS NOT NULL;
+CREATE INDEX task_due ON generation_task (kind, files_host, priority, turn, id) WHERE status = 'PENDING'::task_status AND due;
+CREATE INDEX task_failing ON generation_task (id) WHERE last_error IS NOT NULL AND finished_at IS NULL;
+CREATE INDEX task_files ON generation_task (files_host, kind) WHERE status = 'PENDING'::task_status AND due AND files_host <> ''::text;
+CREATE INDEX task_found ON generation_task (kind, status, id);
+CREATE INDEX task_in_flight ON generation_task (kind, id) WHERE status = ANY (ARRAY['RUNNING'::task_status, 'SUBMITTED'::task_status]);
+CREATE INDEX task_job ON generation_task (job_id) WHERE job_id IS NOT NULL;
+CREATE INDEX task_job_open ON generation_task (job_id) WHERE job_id IS NOT NULL AND finished_at IS NULL;
+CREATE INDEX task_owner ON generation_task (customer, id) WHERE customer IS NOT NULL;
+CREATE INDEX task_parked ON generation_task (kind, id) WHERE status = 'OUTCOME_UNKNOWN'::task_status;
+CREATE INDEX task_request ON generation_task (remote_request_id COLLATE "C") WHERE remote_request_id IS NOT NULL;
+CREATE INDEX task_reserved ON generation_task (hashtext(detail), kind, priority, id) WHERE reason = 'reserved'::text AND NOT due AND finished_at IS NULL;
+CREATE INDEX task_retried ON generation_task (retried_as) WHERE retried_as IS NOT NULL;
+CREATE INDEX task_scheduled ON generation_task (kind, run_at) WHERE status = 'PENDING'::task_status AND NOT due;
+CREATE INDEX task_trace ON generation_task (trace_id COLLATE "C") WHERE trace_id IS NOT NULL;
+CREATE TRIGGER api_inherit AFTER UPDATE OF retried_as ON generation_task FOR EACH ROW
+    WHEN (new.retried_as IS NOT NULL)
+    EXECUTE FUNCTION api_inherit();
+CREATE TRIGGER correct_resends AFTER UPDATE OF cost_actual ON generation_task FOR EACH ROW
+    WHEN (new.attempt > 1 AND new.status = 'SUCCEEDED'::task_status AND new.cost_actual IS NOT NULL)
+    EXECUTE FUNCTION correct_resends();
+CREATE TRIGGER count_batch_spend AFTER UPDATE OF finished_at, cost_actual, cost_estimated, currency ON generation_task FOR EACH ROW
+    WHEN (new.job_id IS NOT NULL AND new.finished_at IS NOT NULL AND COALESCE(new.dedupe_key ~~ 'batch %'::text OR new.step IS NOT NULL, false))
+    EXECUTE FUNCTION count_run_spend();
+CREATE TRIGGER count_run_spend AFTER UPDATE OF finished_at, cost_actual, cost_estimated, currency ON generation_task FOR EACH ROW
+    WHEN (new.job_id IS NOT NULL AND new.finished_at IS NOT NULL AND COALESCE(new.dedupe_key ~~ 'payonce-run %'::text, new.step IS NULL))
+    EXECUTE FUNCTION count_run_spend();
+CREATE TRIGGER count_spend AFTER UPDATE OF finished_at, cost_actual, cost_estimated, currency ON generation_task FOR EACH ROW
+    WHEN (new.finished_at IS NOT NULL AND num_nonnulls(new.submit_started_at, new.cost_actual) > 0 AND (old.finished_at IS NULL OR old.cost_actual IS DISTINCT FROM new.cost_actual OR old.cost_estimated IS DISTINCT FROM new.cost_estimated OR old.currency IS DISTINCT FROM new.currency))
+    EXECUTE FUNCTION count_spend();
+CREATE TRIGGER drop_request AFTER UPDATE OF finished_at ON generation_task FOR EACH ROW
+    WHEN (old.finished_at IS NULL AND new.finished_at IS NOT NULL)
+    EXECUTE FUNCTION drop_request();
+CREATE CONSTRAINT TRIGGER emit_job AFTER UPDATE OF status ON generation_task DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
+    WHEN (new.job_id IS NOT NULL AND old.finished_at IS NULL AND new.finished_at IS NOT NULL AND is_subscribed('job.ended'::text))
+    EXECUTE FUNCTION emit_job();
+CREATE TRIGGER forget_foreign BEFORE UPDATE OF reason ON generation_task FOR EACH ROW
+    WHEN (new.reason = 'batch_foreign'::text AND new.status = 'OUTCOME_UNKNOWN'::task_status AND old.reason IS DISTINCT FROM new.reason)
+    EXECUTE FUNCTION forget_foreign();
+CREATE TRIGGER settle_error BEFORE UPDATE OF status, files_host ON generation_task FOR EACH ROW
+    WHEN (old.last_error IS NOT NULL OR (new.status = ANY ('{PENDING,OUTCOME_UNKNOWN}'::task_status[])))
+    EXECUTE FUNCTION settle_error();
+CREATE TRIGGER task_fixed_guard BEFORE UPDATE OF id, kind, input, created_at ON generation_task FOR EACH ROW
+    WHEN (old.id <> new.id OR old.kind <> new.kind OR old.input IS DISTINCT FROM new.input AND (new.purged_at IS NULL OR old.finished_at IS NULL OR new.input <> '{}'::jsonb) OR old.created_at IS DISTINCT FROM new.created_at)
+    EXECUTE FUNCTION task_fixed_guard();
+CREATE TRIGGER task_insert_guard BEFORE INSERT ON generation_task FOR EACH ROW
+    WHEN ((new.status <> ALL (ARRAY['WAITING'::task_status, 'PENDING'::task_status])) OR new.kind !~ '^[a-z][a-z0-9_-]*$'::text OR length(new.kind) > 64 OR jsonb_typeof(new.input) <> 'object'::text)
+    EXECUTE FUNCTION task_insert_guard();
+CREATE TRIGGER task_requeue_guard BEFORE UPDATE OF status ON generation_task FOR EACH ROW
+    WHEN (new.status = 'PENDING'::task_status AND old.submit_started_at IS NOT NULL AND new.input = '{}'::jsonb)
+    EXECUTE FUNCTION task_requeue_guard();
+CREATE TRIGGER task_status_guard BEFORE UPDATE OF status ON generation_task FOR EACH ROW
+    WHEN (old.status <> new.status AND NOT (old.status = 'PENDING'::task_status AND new.status = 'RUNNING'::task_status) AND NOT (old.status = 'RUNNING'::task_status AND (new.status = ANY (ARRAY['SUBMITTED'::task_status, 'PENDING'::task_status]))))
+    EXECUTE FUNCTION task_status_guard();
+CREATE TRIGGER task_take_turn BEFORE INSERT OR UPDATE OF status, due ON generation_task FOR EACH ROW
+    WHEN (new.status = 'PENDING'::task_status AND new.due AND new.turn = 0)
+    EXECUTE FUNCTION task_take_turn();
+
+CREATE TABLE alert (
+	budget text NOT NULL,
+	customer text NOT NULL,
+	since date NOT NULL,
+	step text NOT NULL,
+	detail text NOT NULL,
+	at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	waits_for numeric,
+	PRIMARY KEY (budget, customer, since, step)
+);
+
+CREATE TABLE api_job (
+	job_id bigint NOT NULL,
+	client text NOT NULL,
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id)
+);
+
+CREATE TABLE api_task (
+	task_id bigint NOT NULL,
+	client text NOT NULL,
+	PRIMARY KEY (task_id),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
+);
+CREATE INDEX api_task_client ON api_task (client, task_id);
+
+CREATE TABLE attachment (
+	id text NOT NULL,
+	type text NOT NULL,
+	data bytea NOT NULL,
+	created_at timestamp with time zone NOT NULL DEFAULT now(),
+	size integer NOT NULL,
+	PRIMARY KEY (id)
+);
+
+CREATE TABLE attachment_part (
+	attachment text NOT NULL,
+	at integer NOT NULL,
+	bytes bytea NOT NULL,
+	FOREIGN KEY (attachment) REFERENCES attachment(id) ON DELETE CASCADE,
+	PRIMARY KEY (attachment, at)
+);
+
+CREATE TABLE batch_queue (
+	kind text NOT NULL,
+	provider text,
+	is_default boolean NOT NULL,
+	max_rows integer NOT NULL,
+	max_bytes bigint NOT NULL,
+	max_open integer NOT NULL,
+	gather_s integer NOT NULL,
+	wait_s integer NOT NULL,
+	rows_now integer,
+	open_now integer,
+	not_before timestamp with time zone,
+	is_probing boolean NOT NULL DEFAULT false,
+	PRIMARY KEY (kind)
+);
+
+CREATE TABLE batch_task (
+	task_id bigint NOT NULL,
+	job_id bigint NOT NULL,
+	name text NOT NULL,
+	line integer,
+	is_redo boolean,
+	fault text,
+	detail text,
+	row_format smallint,
+	keeps_half_price boolean,
+	source bigint[],
+	print bigint,
+	number integer,
+	unsigned text,
+	row_id bigint,
+	take integer,
+	chosen_take integer,
+	PRIMARY KEY (task_id),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
+);
+CREATE INDEX batch_task_choice ON batch_task (job_id) WHERE chosen_take IS NOT NULL;
+CREATE INDEX batch_task_line ON batch_task (job_id, line);
+CREATE INDEX batch_task_print ON batch_task (print, number) WHERE print IS NOT NULL;
+CREATE INDEX batch_task_row ON batch_task (row_id) WHERE row_id <> task_id;
+CREATE INDEX batch_task_unsigned ON batch_task (unsigned) WHERE unsigned IS NOT NULL;
+
+CREATE TABLE bound_caveat (
+	kind text NOT NULL,
+	caveat text NOT NULL,
+	day date NOT NULL,
+	task_id bigint NOT NULL,
+	PRIMARY KEY (kind, caveat)
+);
+
+CREATE TABLE budget (
+	name text NOT NULL,
+	hard numeric,
+	soft numeric,
+	currency text NOT NULL,
+	per text NOT NULL,
+	kind text,
+	provider text,
+	customer text,
+	job_id bigint,
+	by_host text NOT NULL,
+	estimate numeric,
+	PRIMARY KEY (name)
+);
+CREATE INDEX budget_customer ON budget (customer);
+CREATE INDEX budget_job ON budget (job_id);
+CREATE CONSTRAINT TRIGGER customer_limit_changed AFTER INSERT OR DELETE OR UPDATE ON budget DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
+    EXECUTE FUNCTION customer_limit_changed();
+
+CREATE TABLE call (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	task_id bigint NOT NULL,
+	client text NOT NULL,
+	fingerprint text NOT NULL,
+	gateway integer,
+	is_answered boolean NOT NULL DEFAULT false,
+	made_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	request bytea,
+	token text,
+	is_detached boolean,
+	identity text,
+	PRIMARY KEY (id),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
+);
+CREATE INDEX call_open ON call (fingerprint, id) WHERE NOT is_answered;
+CREATE INDEX call_open_identity ON call (identity) WHERE NOT is_answered;
+CREATE INDEX call_task ON call (task_id);
+
+CREATE TABLE call_body (
+	name text COLLATE "C" NOT NULL,
+	at bigint NOT NULL,
+	task_id bigint,
+	is_only_copy boolean NOT NULL,
+	stored_at timestamp with time zone NOT NULL DEFAULT now(),
+	bytes bytea NOT NULL,
+	PRIMARY KEY (name, at),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
+);
+CREATE INDEX call_body_task ON call_body (task_id, at);
+
+CREATE TABLE call_object (
+	id text COLLATE "C" NOT NULL,
+	client text NOT NULL,
+	kind text NOT NULL,
+	task_id bigint,
+	made_at timestamp with time zone NOT NULL DEFAULT now(),
+	PRIMARY KEY (id, client)
+);
+CREATE INDEX call_object_task ON call_object (task_id, made_at);
+
+CREATE TABLE call_request (
+	task_id bigint NOT NULL,
+	envelope bytea NOT NULL,
+	body text,
+	body_bytes bigint,
+	list_cost numeric,
+	PRIMARY KEY (task_id),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
+);
+
+CREATE TABLE call_result (
+	task_id bigint NOT NULL,
+	response text,
+	request_id text,
+	deleted_in text,
+	is_inherited boolean NOT NULL DEFAULT false,
+	PRIMARY KEY (task_id),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
+);
+
+CREATE TABLE callback (
+	secret_hash bytea NOT NULL,
+	task_id bigint NOT NULL,
+	attempt integer NOT NULL,
+	deadline_s integer NOT NULL,
+	request_id text,
+	PRIMARY KEY (secret_hash),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
+);
+CREATE INDEX callback_task ON callback (task_id);
+
+CREATE TABLE capped_reservation (
+	task_id bigint NOT NULL,
+	attempt integer NOT NULL,
+	reserved numeric NOT NULL,
+	excess numeric NOT NULL,
+	PRIMARY KEY (task_id)
+);
+
+CREATE TABLE collected_job (
+	job_id bigint NOT NULL,
+	FOREIGN KEY (job_id) REFERENCES stopped_job(job_id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id)
+);
+
+CREATE TABLE cost_correction (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	at timestamp with time zone NOT NULL DEFAULT now(),
+	actor text NOT NULL,
+	source text,
+	provider text,
+	model text,
+	day date,
+	task_id bigint,
+	request_id text,
+	currency text NOT NULL,
+	booked numeric,
+	billed numeric NOT NULL,
+	PRIMARY KEY (id)
+);
+
+CREATE TABLE duration (
+	kind text NOT NULL,
+	model text NOT NULL,
+	last_ms integer[] NOT NULL,
+	early_ms integer,
+	usual_ms integer,
+	late_ms integer,
+	PRIMARY KEY (kind, model)
+);
+
+CREATE TABLE first_rows (
+	job_id bigint NOT NULL,
+	tasks bigint[] NOT NULL,
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id)
+);
+
+CREATE TABLE function_set (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	checksum text NOT NULL,
+	installed text NOT NULL,
+	applied_at timestamp with time zone NOT NULL DEFAULT now(),
+	UNIQUE (checksum),
+	PRIMARY KEY (id)
+);
+
+CREATE TABLE gateway_lease (
+	gateway integer NOT NULL,
+	address text NOT NULL,
+	listener integer NOT NULL,
+	renewed_at timestamp with time zone NOT NULL,
+	previous_at timestamp with time zone NOT NULL DEFAULT '-infinity'::timestamp with time zone,
+	PRIMARY KEY (gateway)
+);
+
+CREATE TABLE host (
+	owner text NOT NULL,
+	hostname text NOT NULL,
+	pid integer NOT NULL,
+	version text NOT NULL,
+	kinds jsonb NOT NULL,
+	local_kinds text[] NOT NULL DEFAULT '{}'::text[],
+	shares_files boolean NOT NULL DEFAULT false,
+	started_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	seen_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	left_at timestamp with time zone,
+	lease_s integer NOT NULL DEFAULT 60,
+	beacon bigint NOT NULL DEFAULT 0,
+	incarnation uuid,
+	waived uuid,
+	waived_by text,
+	waived_note text,
+	waived_at timestamp with time zone,
+	swept bigint NOT NULL DEFAULT 0,
+	retired_at timestamp with time zone,
+	reported uuid,
+	state_bytes bigint,
+	free_bytes bigint,
+	retain_content_s integer,
+	retain_tasks_s integer,
+	PRIMARY KEY (owner)
+);
+
+CREATE TABLE host_lease (
+	owner text NOT NULL,
+	expires_at timestamp with time zone NOT NULL,
+	news_of text[] NOT NULL DEFAULT '{}'::text[],
+	PRIMARY KEY (owner)
+);
+
+CREATE TABLE incarnation (
+	n bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	id uuid NOT NULL DEFAULT gen_random_uuid(),
+	system_id text NOT NULL,
+	timeline bigint NOT NULL,
+	place text NOT NULL,
+	trace_at timestamp with time zone NOT NULL,
+	max_task_id bigint NOT NULL,
+	lease_s integer NOT NULL,
+	retention_s integer NOT NULL,
+	noted_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	noted_by text NOT NULL,
+	why text NOT NULL,
+	lifted_at timestamp with time zone,
+	UNIQUE (id),
+	PRIMARY KEY (n)
+);
+
+CREATE TABLE job (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	dedupe_key text,
+	tasks bigint[] NOT NULL DEFAULT '{}'::bigint[],
+	created_at timestamp with time zone NOT NULL DEFAULT now(),
+	has_prompt boolean,
+	answer_schema json,
+	is_half_price boolean,
+	out_path text,
+	servers text,
+	command text,
+	UNIQUE (dedupe_key),
+	PRIMARY KEY (id)
+);
+CREATE INDEX job_private ON job (id) WHERE out_path IS NOT NULL;
+CREATE INDEX job_run ON job ("substring"(dedupe_key, '^payonce-run [^ ]+ (.+)'::text)) WHERE dedupe_key ~~ 'payonce-run %'::text;
+CREATE TRIGGER batch_purged AFTER DELETE ON job FOR EACH ROW
+    WHEN (old.dedupe_key ~~ 'batch %'::text)
+    EXECUTE FUNCTION run_purged();
+CREATE TRIGGER run_purged AFTER DELETE ON job FOR EACH ROW
+    WHEN (old.dedupe_key ~~ 'payonce-run %'::text)
+    EXECUTE FUNCTION run_purged();
+
+CREATE TABLE kind (
+	kind text NOT NULL,
+	provider text,
+	model text,
+	has_upload boolean,
+	estimate numeric,
+	currency text,
+	total integer,
+	per_minute numeric,
+	next_at timestamp with time zone NOT NULL DEFAULT '-infinity'::timestamp with time zone,
+	resend_below numeric,
+	resend_per_day numeric,
+	resend_by text,
+	by_host text NOT NULL,
+	breaker_cooldown_s integer,
+	breaker_probes_queue boolean,
+	bound_caveat text,
+	events text[],
+	models text[],
+	input_model text,
+	resend_is_shared boolean,
+	has_half_price boolean,
+	resend_is_expected boolean,
+	bottleneck integer,
+	bottleneck_at timestamp with time zone,
+	find_lag_s integer,
+	has_find boolean,
+	has_guessed_bound boolean,
+	fetch_within_s integer,
+	PRIMARY KEY (kind)
+);
+
+CREATE TABLE kind_event (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	kind text NOT NULL,
+	action text NOT NULL,
+	reason text,
+	detail text,
+	actor text NOT NULL,
+	at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	PRIMARY KEY (id)
+);
+CREATE TRIGGER emit_hold AFTER INSERT ON kind_event FOR EACH ROW
+    WHEN (new.action = ANY (ARRAY['held'::text, 'released'::text]))
+    EXECUTE FUNCTION emit_hold();
+
+CREATE TABLE kind_hold (
+	kind text NOT NULL,
+	reason text NOT NULL,
+	detail text,
+	since timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	by_host text,
+	until_at timestamp with time zone,
+	probe_task bigint,
+	probe_token bigint,
+	failed_probes integer NOT NULL DEFAULT 0,
+	probe_failed_at timestamp with time zone,
+	checked_at timestamp with time zone,
+	check_fails boolean NOT NULL DEFAULT false,
+	probe_is_repeat boolean,
+	PRIMARY KEY (kind)
+);
+
+CREATE TABLE kind_pause (
+	kind text NOT NULL,
+	owner text NOT NULL,
+	reason text NOT NULL,
+	detail text,
+	until_at timestamp with time zone NOT NULL,
+	told_at timestamp with time zone NOT NULL,
+	at timestamp with time zone NOT NULL,
+	model text NOT NULL DEFAULT ''::text,
+	PRIMARY KEY (kind, owner, model)
+);
+
+CREATE TABLE list_price (
+	provider text COLLATE "C" NOT NULL,
+	model text COLLATE "C" NOT NULL,
+	rules text[] NOT NULL,
+	source integer NOT NULL DEFAULT 1,
+	place integer NOT NULL DEFAULT 0,
+	PRIMARY KEY (provider, model, source)
+);
+
+CREATE TABLE migration (
+	version integer NOT NULL,
+	name text NOT NULL,
+	checksum text NOT NULL,
+	applied_at timestamp with time zone NOT NULL DEFAULT now(),
+	PRIMARY KEY (version)
+);
+
+CREATE TABLE numbering (
+	started_at timestamp with time zone NOT NULL DEFAULT pg_postmaster_start_time(),
+	written_by xid
+);
+
+CREATE TABLE other_batch (
+	state text NOT NULL,
+	job_id bigint,
+	folder text,
+	command text NOT NULL,
+	amounts jsonb,
+	uncollected bigint,
+	collect_by timestamp with time zone
+);
+
+CREATE TABLE outage (
+	kind text NOT NULL,
+	last_at timestamp with time zone NOT NULL,
+	PRIMARY KEY (kind)
+);
+
+CREATE TABLE past_attempt (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	task_id bigint NOT NULL,
+	attempt integer NOT NULL,
+	status task_status NOT NULL,
+	reason text,
+	detail text,
+	provider text,
+	model text,
+	own_id text,
+	idempotency_key text,
+	idempotency_expires_at timestamp with time zone,
+	lookup_until timestamp with time zone,
+	submit_started_at timestamp with time zone,
+	submitted_at timestamp with time zone,
+	remote_request_id text,
+	poll_url text,
+	result_url text,
+	cancel_url text,
+	cost_estimated numeric,
+	cost_actual numeric,
+	currency text,
+	result jsonb,
+	action text NOT NULL,
+	superseded_by text NOT NULL,
+	note text,
+	superseded_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	trace_id text,
+	resend_cost numeric,
+	resend_scope text,
+	PRIMARY KEY (id),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id)
+);
+CREATE INDEX past_attempt_cost ON past_attempt (task_id) WHERE action = 'requeue'::text OR action = 'receipt'::text AND cost_actual IS DISTINCT FROM 0::numeric;
+CREATE INDEX past_attempt_request ON past_attempt (remote_request_id COLLATE "C") WHERE remote_request_id IS NOT NULL;
+CREATE INDEX past_attempt_resend ON past_attempt (resend_scope, superseded_at) WHERE resend_scope IS NOT NULL;
+CREATE INDEX past_attempt_task ON past_attempt (task_id, attempt);
+CREATE INDEX past_attempt_trace ON past_attempt (trace_id COLLATE "C") WHERE trace_id IS NOT NULL;
+
+CREATE TABLE price (
+	kind text NOT NULL,
+	model text NOT NULL,
+	currency text NOT NULL,
+	price numeric NOT NULL,
+	tasks bigint NOT NULL,
+	since date NOT NULL,
+	PRIMARY KEY (kind, model, currency)
+);
+
+CREATE TABLE provider_chat (
+	provider text NOT NULL,
+	rules jsonb NOT NULL,
+	PRIMARY KEY (provider)
+);
+
+CREATE TABLE purge_log (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	at timestamp with time zone NOT NULL DEFAULT now(),
+	actor text NOT NULL DEFAULT SESSION_USER,
+	tasks bigint[] NOT NULL,
+	created_us bigint[] NOT NULL,
+	PRIMARY KEY (id)
+);
+
+CREATE TABLE purge_object (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	task_id bigint NOT NULL,
+	name text NOT NULL,
+	is_due boolean NOT NULL DEFAULT false,
+	PRIMARY KEY (id)
+);
+CREATE INDEX purge_object_task ON purge_object (task_id);
+
+CREATE TABLE queue (
+	kind text NOT NULL,
+	files_host text NOT NULL,
+	priority smallint NOT NULL,
+	turn bigint NOT NULL,
+	PRIMARY KEY (kind, files_host, priority)
+);
+
+CREATE TABLE recheck (
+	task_id bigint NOT NULL,
+	token bigint NOT NULL,
+	updated_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	is_open boolean NOT NULL,
+	owner text,
+	claims integer NOT NULL DEFAULT 0,
+	finding text,
+	key_digest text,
+	match json,
+	PRIMARY KEY (task_id),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
+);
+CREATE INDEX recheck_open ON recheck (task_id) WHERE is_open;
+CREATE INDEX recheck_time ON recheck (updated_at);
+
+CREATE TABLE restored_task (
+	lost_id bigint NOT NULL,
+	created_us bigint NOT NULL,
+	task_id bigint NOT NULL,
+	lacks_input boolean NOT NULL,
+	digest text,
+	PRIMARY KEY (lost_id, created_us),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE,
+	UNIQUE (task_id)
+);
+
+CREATE TABLE run_address (
+	job_id bigint NOT NULL,
+	account text NOT NULL,
+	address text NOT NULL,
+	salt text NOT NULL,
+	added_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id, account, address)
+);
+
+CREATE TABLE run_attempt (
+	job_id bigint NOT NULL,
+	attempt text COLLATE "C" NOT NULL,
+	began_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	killed_at timestamp with time zone,
+	new_address text,
+	rebuy_by text,
+	rebuy_below numeric,
+	rebuy_total numeric,
+	passes text[],
+	redo_last bigint,
+	serves_all boolean,
+	prices jsonb,
+	replay text,
+	miss jsonb,
+	rebuy_is_expected boolean,
+	parked_task bigint,
+	parked_until timestamp with time zone,
+	rebuy_is_daily boolean,
+	unpriced jsonb,
+	direct jsonb,
+	stale_objects text[] NOT NULL DEFAULT '{}'::text[],
+	failed_tasks bigint[] NOT NULL DEFAULT '{}'::bigint[],
+	batch_key text,
+	earlier_batches bigint[],
+	is_open boolean,
+	ignores_signatures boolean,
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	CHECK (new_address = ANY (ARRAY['replay'::text, 'buy'::text])),
+	PRIMARY KEY (attempt, job_id),
+	CHECK (replay = ANY (ARRAY['only'::text, 'unreceived'::text]))
+);
+CREATE INDEX run_attempt_job ON run_attempt (job_id);
+CREATE INDEX run_attempt_parked ON run_attempt (parked_until) WHERE parked_until IS NOT NULL;
+CREATE INDEX run_attempt_rebuy ON run_attempt (job_id) WHERE rebuy_by IS NOT NULL;
+
+CREATE TABLE run_call (
+	job_id bigint NOT NULL,
+	print text COLLATE "C" NOT NULL,
+	n integer NOT NULL,
+	attempt text COLLATE "C" NOT NULL,
+	gateway integer,
+	token text,
+	is_received boolean NOT NULL DEFAULT false,
+	got_error boolean NOT NULL DEFAULT false,
+	is_buyer boolean NOT NULL DEFAULT false,
+	caller_key text,
+	old_print text COLLATE "C",
+	task_id bigint,
+	received_at timestamp with time zone,
+	awaits_result boolean,
+	is_followed boolean,
+	is_exempt boolean,
+	unsigned_print text,
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id, print, n, attempt)
+);
+CREATE INDEX run_call_key ON run_call (caller_key) WHERE caller_key IS NOT NULL;
+CREATE INDEX run_call_next ON run_call (job_id, attempt, print, is_received, n);
+CREATE INDEX run_call_token ON run_call (token) WHERE token IS NOT NULL;
+CREATE INDEX run_call_unsigned ON run_call (job_id, unsigned_print) WHERE unsigned_print IS NOT NULL;
+
+CREATE TABLE run_file (
+	job_id bigint NOT NULL,
+	url bytea NOT NULL,
+	upload_url bytea,
+	parts jsonb,
+	task_id bigint,
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id, url)
+);
+CREATE INDEX run_file_upload ON run_file (job_id, upload_url);
+
+CREATE TABLE run_mention (
+	job_id bigint NOT NULL,
+	object text COLLATE "C" NOT NULL,
+	key text NOT NULL,
+	is_change boolean,
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id, object, key)
+);
+CREATE INDEX run_mention_change ON run_mention (job_id, object) WHERE is_change IS NOT FALSE;
+CREATE INDEX run_mention_key ON run_mention (key);
+
+CREATE TABLE run_refusal (
+	job_id bigint NOT NULL,
+	attempt text COLLATE "C" NOT NULL,
+	code text NOT NULL,
+	path text NOT NULL,
+	calls bigint NOT NULL,
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id, attempt, code, path)
+);
+
+CREATE TABLE run_spend (
+	job_id bigint NOT NULL,
+	currency text NOT NULL,
+	spent numeric NOT NULL
+);
+CREATE INDEX run_spend_job ON run_spend (job_id);
+
+CREATE TABLE run_upload (
+	key text NOT NULL,
+	job_id bigint NOT NULL,
+	object text COLLATE "C" NOT NULL,
+	status integer NOT NULL,
+	response text NOT NULL,
+	expires_at timestamp with time zone NOT NULL,
+	content_at timestamp with time zone DEFAULT now(),
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (key)
+);
+CREATE INDEX run_upload_content ON run_upload (content_at) WHERE content_at IS NOT NULL;
+CREATE INDEX run_upload_job ON run_upload (job_id);
+CREATE INDEX run_upload_object ON run_upload (object);
+CREATE TRIGGER upload_replaced BEFORE UPDATE OF object ON run_upload FOR EACH ROW
+    EXECUTE FUNCTION upload_replaced();
+
+CREATE TABLE run_upload_part (
+	job_id bigint NOT NULL,
+	session text NOT NULL,
+	start bigint NOT NULL,
+	size bigint NOT NULL,
+	digest text NOT NULL,
+	added_at timestamp with time zone NOT NULL DEFAULT now(),
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id, session, start)
+);
+
+CREATE TABLE spend_day (
+	day date NOT NULL,
+	kind text NOT NULL,
+	provider text,
+	model text,
+	customer text,
+	currency text,
+	attempts bigint NOT NULL,
+	billed bigint NOT NULL,
+	unpriced bigint NOT NULL,
+	spent numeric,
+	estimated numeric,
+	took_ms integer,
+	status task_status,
+	input_tokens bigint,
+	cached_tokens bigint,
+	output_tokens bigint,
+	discount numeric,
+	dearest numeric
+);
+CREATE INDEX spend_customer ON spend_day (customer, day) WHERE customer IS NOT NULL;
+CREATE INDEX spend_dearest ON spend_day (provider, hashtext(COALESCE(model, ''::text)), dearest) WHERE dearest IS NOT NULL;
+
+CREATE TABLE spend_total (
+	kind text NOT NULL,
+	provider text NOT NULL,
+	currency text NOT NULL,
+	status task_status NOT NULL,
+	tasks bigint NOT NULL,
+	unpriced bigint NOT NULL,
+	spent numeric NOT NULL,
+	input_tokens numeric NOT NULL DEFAULT 0,
+	cached_tokens numeric NOT NULL DEFAULT 0,
+	output_tokens numeric NOT NULL DEFAULT 0,
+	PRIMARY KEY (kind, provider, currency, status)
+);
+
+CREATE TABLE stopped_job (
+	job_id bigint NOT NULL,
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id)
+);
+
+CREATE TABLE store_reader (
+	owner text NOT NULL,
+	PRIMARY KEY (owner)
+);
+
+CREATE TABLE task_dep (
+	child bigint NOT NULL,
+	parent bigint NOT NULL,
+	ord integer NOT NULL,
+	CHECK (parent < child),
+	FOREIGN KEY (child) REFERENCES generation_task(id) ON DELETE CASCADE,
+	FOREIGN KEY (parent) REFERENCES generation_task(id),
+	PRIMARY KEY (child, parent)
+);
+CREATE INDEX task_dep_parent ON task_dep (parent);
+
+CREATE TABLE task_event (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	task_id bigint NOT NULL,
+	attempt integer NOT NULL,
+	from_status task_status,
+	to_status task_status NOT NULL,
+	reason text,
+	detail text,
+	actor text NOT NULL DEFAULT SESSION_USER,
+	host text,
+	at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	PRIMARY KEY (task_id, id)
+);
+CREATE INDEX task_event_shared ON task_event (at) WHERE reason = 'request_id_shared'::text;
+
+CREATE TABLE task_exception (
+	task_id bigint NOT NULL,
+	awaits text,
+	PRIMARY KEY (task_id)
+);
+
+CREATE TABLE unannounced (
+	task_id bigint NOT NULL,
+	attempt integer NOT NULL,
+	due_at timestamp with time zone NOT NULL,
+	PRIMARY KEY (task_id, attempt)
+);
+
+CREATE TABLE vendor_batch (
+	carrier bigint NOT NULL,
+	kind text NOT NULL,
+	job_id bigint,
+	own_id text NOT NULL,
+	tasks bigint[] NOT NULL,
+	is_open boolean NOT NULL DEFAULT true,
+	followed task_status,
+	upload text,
+	refusals integer NOT NULL DEFAULT 0,
+	FOREIGN KEY (carrier) REFERENCES generation_task(id) ON DELETE CASCADE,
+	UNIQUE (own_id),
+	PRIMARY KEY (carrier)
+);
+CREATE INDEX vendor_batch_open ON vendor_batch (kind) WHERE is_open;
+CREATE TRIGGER inherit_error AFTER INSERT ON vendor_batch FOR EACH ROW
+    EXECUTE FUNCTION inherit_error();
+
+CREATE TYPE api_client AS (
+	name text,
+	customer text,
+	default_customer text,
+	kinds text[],
+	base text
+);
+
+CREATE TYPE change AS (
+	op text,
+	id bigint,
+	token bigint,
+	cost numeric,
+	estimate numeric,
+	currency text,
+	trace_id text,
+	request text,
+	error text,
+	key_digest text,
+	finding text,
+	reason text,
+	detail text,
+	send_s integer,
+	idem_ttl_s integer,
+	lookup_s integer,
+	callback text,
+	is_quoted boolean,
+	is_listed boolean,
+	bound numeric,
+	most numeric,
+	guess numeric,
+	bound_in text,
+	caveat text,
+	is_carrier boolean,
+	rows text,
+	request_id text,
+	poll_url text,
+	result_url text,
+	cancel_url text,
+	deadline_s integer,
+	echo json,
+	result text,
+	fetch_ms bigint,
+	permille integer,
+	code text,
+	delay_ms bigint,
+	is_unsent boolean,
+	is_counted boolean,
+	max_requeues integer
+);
+
+CREATE TYPE claimed AS (
+	id bigint,
+	lease_token bigint,
+	status text,
+	was_expired boolean,
+	kind text,
+	provider text,
+	model text,
+	attempt integer,
+	requeues integer,
+	is_marked boolean,
+	remote_request_id text,
+	poll_url text,
+	result_url text,
+	cancel_url text,
+	own_id text,
+	idempotency_key text,
+	idem_window integer,
+	lookup_window integer,
+	poll_left_ms bigint,
+	fetch_left_ms bigint,
+	has_result boolean,
+	result text,
+	input text,
+	parents text,
+	cancel_requested boolean,
+	created_us bigint,
+	marked_us bigint,
+	out_ms bigint,
+	early_ms integer,
+	late_ms integer,
+	request text,
+	order_json text,
+	is_budgeted boolean,
+	mark_token bigint,
+	body text,
+	body_bytes bigint,
+	omits_account boolean
+);
+
+CREATE TYPE place AS (
+	priority smallint,
+	turn bigint,
+	id bigint
+);
+
+CREATE TYPE reported_columns AS (
+	cost_actual numeric,
+	cost_estimated numeric,
+	currency text,
+	trace_id text
+);
+
+CREATE TYPE stopped AS (
+	jobs bigint[],
+	tasks bigint[],
+	served bigint[]
+);
+
+CREATE TYPE transition AS (
+	id bigint,
+	attempt integer,
+	from_status task_status,
+	to_status task_status,
+	reason text,
+	detail text,
+	is_silent boolean
+);
