@@ -45,18 +45,37 @@ BEGIN
 	 WHERE u.url IS NOT NULL;
 END $$;
 
+-- Replaces each string that is a key of p_urls with its value, in one pass.  Those keys
+-- and values are JSON text without the quotes (url_text()).
+CREATE OR REPLACE FUNCTION payonce.replace_urls(p_input jsonb, p_urls jsonb) RETURNS jsonb
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF p_urls IS NULL THEN
+		RETURN p_input;
+	END IF;
+	RETURN (SELECT string_agg(coalesce(p_urls->>p.text, p.text), '"' ORDER BY p.n)
+	    FROM string_to_table(payonce.quotes_escaped(p_input), '"') WITH ORDINALITY p(text, n))::jsonb;
+END $$;
+
+-- JSON text in which a double quote can only begin or end a string.
+CREATE OR REPLACE FUNCTION payonce.quotes_escaped(p_value jsonb) RETURNS text
+LANGUAGE sql IMMUTABLE
+RETURN replace(replace(p_value::text, E'\\\\', E'\\u005c'), E'\\"', E'\\u0022');
+
+CREATE OR REPLACE FUNCTION payonce.url_text(p_url text) RETURNS text
+LANGUAGE sql STABLE
+RETURN btrim(payonce.quotes_escaped(to_jsonb(p_url)), '"');
+
 CREATE OR REPLACE FUNCTION payonce.unsigned(p_input jsonb) RETURNS jsonb
 LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
-DECLARE
-	v_text	text := p_input::text;
-	r	record;
 BEGIN
-	FOR r IN SELECT * FROM payonce.signed_urls(p_input) LOOP
-		v_text := replace(v_text, to_jsonb(r.url)::text, to_jsonb(r.unsigned)::text);
-	END LOOP;
-	RETURN v_text::jsonb;
+	RETURN payonce.replace_urls(p_input, (
+	    SELECT jsonb_object_agg(payonce.url_text(s.url), payonce.url_text(s.unsigned))
+	      FROM payonce.signed_urls(p_input) s));
 END $$;
 
 -- Whether two inputs are the same order.  Neither a signature nor the name of an
@@ -77,16 +96,16 @@ RETURNS jsonb LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	r	record;
+	v_newer	jsonb;
 BEGIN
-	IF p_newer IS NOT NULL THEN
-		FOR r IN SELECT o.url AS old, n.url AS new FROM payonce.signed_urls(p_input) o
-			JOIN payonce.signed_urls(p_newer) n USING (unsigned) WHERE o.url <> n.url
-		LOOP
-			p_input := replace(p_input::text, to_jsonb(r.old)::text, to_jsonb(r.new)::text)::jsonb;
-		END LOOP;
+	IF p_newer IS NULL THEN
+		RETURN p_input;
 	END IF;
-	RETURN p_input;
+	-- A join would be quadratic where the caller has disabled hash joins.
+	v_newer := (SELECT jsonb_object_agg(n.unsigned, n.url) FROM payonce.signed_urls(p_newer) n);
+	RETURN payonce.replace_urls(p_input, (
+	    SELECT jsonb_object_agg(payonce.url_text(o.url), payonce.url_text(v_newer->>o.unsigned))
+	      FROM payonce.signed_urls(p_input) o WHERE o.url <> v_newer->>o.unsigned));
 END $$;
 
 -- A queued task will be sent with the signatures of a later order, since its own may
