@@ -16,9 +16,11 @@ static const char	budgets_sql[] =
     "SELECT name, CASE WHEN strpos(name, ':' || customer) = 0 THEN customer "
     "END AS customer, currency, per, hard, a.*, \"left\", "
     "to_char(turns_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI') AS turns, "
-    "least(1000, 1000 * (hard - \"left\") / nullif(hard, 0))::int AS used "
-    "FROM payonce.budget_status s, payonce.budget_amounts(s) a WHERE hard IS "
-    "NOT NULL ORDER BY used DESC, name, customer LIMIT 100";
+    "used FROM (SELECT s, name, customer, currency, per, hard, \"left\", "
+    "turns_at, least(1000, 1000 * (hard - \"left\") / nullif(hard, 0))::int AS "
+    "used FROM payonce.budget_status s WHERE hard IS NOT NULL ORDER BY used "
+    "DESC, name, customer LIMIT 100) b, payonce.budget_amounts(b.s) a "
+    "ORDER BY used DESC, name, customer";
 
 static void
 amount(struct page *p, const PGresult *res, int row, const char *column)

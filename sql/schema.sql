@@ -146,6 +146,7 @@ CREATE TABLE alert (
 	waits_for numeric,
 	PRIMARY KEY (budget, customer, since, step)
 );
+CREATE INDEX alert_waiting ON alert (budget) WHERE waits_for IS NOT NULL;
 
 CREATE TABLE api_job (
 	job_id bigint NOT NULL,
@@ -245,6 +246,7 @@ CREATE TABLE budget (
 );
 CREATE INDEX budget_customer ON budget (customer);
 CREATE INDEX budget_job ON budget (job_id);
+CREATE INDEX budget_owner ON budget (COALESCE(job_id, 0::bigint), COALESCE(customer, '*'::text));
 CREATE CONSTRAINT TRIGGER customer_limit_changed AFTER INSERT OR DELETE OR UPDATE ON budget DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
     EXECUTE FUNCTION customer_limit_changed();
 
@@ -608,6 +610,7 @@ CREATE TABLE past_attempt (
 	FOREIGN KEY (task_id) REFERENCES generation_task(id)
 );
 CREATE INDEX past_attempt_cost ON past_attempt (task_id) WHERE action = 'requeue'::text OR action = 'receipt'::text AND cost_actual IS DISTINCT FROM 0::numeric;
+CREATE INDEX past_attempt_day ON past_attempt (((COALESCE(submit_started_at, superseded_at) AT TIME ZONE 'UTC'::text)::date)) WHERE action = 'requeue'::text OR action = 'receipt'::text AND cost_actual IS DISTINCT FROM 0::numeric;
 CREATE INDEX past_attempt_request ON past_attempt (remote_request_id COLLATE "C") WHERE remote_request_id IS NOT NULL;
 CREATE INDEX past_attempt_resend ON past_attempt (resend_scope, superseded_at) WHERE resend_scope IS NOT NULL;
 CREATE INDEX past_attempt_task ON past_attempt (task_id, attempt);
@@ -842,7 +845,11 @@ CREATE TABLE spend_day (
 	dearest numeric
 );
 CREATE INDEX spend_customer ON spend_day (customer, day) WHERE customer IS NOT NULL;
+CREATE INDEX spend_date ON spend_day (day, COALESCE(customer, ''::text));
 CREATE INDEX spend_dearest ON spend_day (provider, hashtext(COALESCE(model, ''::text)), dearest) WHERE dearest IS NOT NULL;
+CREATE INDEX spend_new ON spend_day (day) WHERE status IS NOT NULL;
+CREATE INDEX spend_reconciled ON spend_day (day) WHERE kind = '(reconciled)'::text;
+CREATE INDEX spend_unpriced ON spend_day (day) WHERE unpriced <> 0;
 
 CREATE TABLE spend_total (
 	kind text NOT NULL,

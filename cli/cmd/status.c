@@ -48,18 +48,6 @@ static const char	store_sql[] =
     "': (.*)') AS answer FROM payonce.generation_task WHERE "
     WAITS_FOR_STORE " GROUP BY kind ORDER BY kind";
 
-#define IN_FLIGHT(when)	"coalesce(sum(reserved - at_risk) FILTER (WHERE " \
-			when "), 0)"
-
-static const char	spend_sql[] =
-    "SELECT coalesce(currency, 'USD') AS currency, " SPEND_SUM("true")
-    " AS spent, " SPEND_SUM("day = " SPEND_TODAY) " AS today, "
-    SPEND_AT_RISK " AS at_risk, sum(unpriced)::bigint AS unpriced, "
-    "NULL AS text_only, nullif(" IN_FLIGHT("true") ", 0) AS reserved, "
-    SPEND_SUM("true") " - " IN_FLIGHT("true") " AS settled, " SPEND_SUM_TODAY
-    " - " IN_FLIGHT("day = " SPEND_TODAY) " AS settled_today "
-    "FROM payonce.spend_part GROUP BY 1 HAVING " SPEND_EXISTS " ORDER BY 1";
-
 /* One line for all customers of a budget who are as far. */
 static const char	budgets_sql[] =
     "SELECT name, currency, is_spent, count(*) AS count, "
@@ -97,7 +85,7 @@ static const struct {
 	[AWAITED] = { "awaited", awaited_sql },
 	[FILES] = { "files_awaited", files_sql },
 	[STORE] = { "store", store_sql },
-	[SPEND] = { "spend", spend_sql },
+	[SPEND] = { "spend", sql_status_spend },
 	[BUDGETS] = { "budgets", budgets_sql },
 	[ERRORS] = { "errors", "SELECT * FROM payonce.errors()" },
 	[STOPPED] = { "stopped", sql_stopped_jobs },

@@ -53,19 +53,6 @@ static const char	money_sql[] =
     "NULL)::int FROM payonce.attempt_cost WHERE status = 'OUTCOME_UNKNOWN' AND "
     "provider IS NOT NULL) s GROUP BY 1, 2, 3 ORDER BY 1, 2, 3";
 
-/*
- * Where each customer has a budget of its own, only those are told who have
- * come near its end, which payonce.alert knows: there may be thousands.
- */
-static const char	budgets_sql[] =
-    "SELECT b.name AS budget, c.customer, b.currency, u.spent + u.reserved AS "
-    "budget_used, coalesce(b.hard, b.soft) AS budget_limit FROM "
-    "payonce.budget b CROSS JOIN LATERAL (SELECT b.customer WHERE b.customer "
-    "IS DISTINCT FROM '*' UNION ALL (SELECT DISTINCT a.customer FROM "
-    "payonce.alert a WHERE b.customer = '*' AND a.budget = b.name AND a.since "
-    "= payonce.period_start(b.per) ORDER BY 1 LIMIT 20)) c CROSS JOIN LATERAL "
-    "payonce.budget_used(b, c.customer) u ORDER BY b.name, c.customer";
-
 /* An application may name any model with a task: the configured ones first. */
 static const char	durations_sql[] =
     "SELECT kind, nullif(d.model, '') AS model, d.usual_ms / 1000.0 AS "
@@ -127,7 +114,7 @@ static const struct source	sources[] = {
 		"state_dir." },
 	    { "state_free_bytes", "gauge", "host", "Free space on the file "
 		"system of a host's state_dir." } } },
-	{ budgets_sql, {
+	{ sql_metrics_budgets, {
 	    { "budget_used", "gauge", "budget customer currency", "Money that "
 		"is spent or reserved in the period of a budget." },
 	    { "budget_limit", "gauge", "budget customer currency", "Money that "

@@ -5,9 +5,16 @@ WITH s AS (
     SELECT coalesce(currency, 'USD') AS currency, day, sum(spent) AS spent,
         sum(estimated) AS estimated, @SPEND_AT_RISK@ AS at_risk,
         sum(unpriced) AS unpriced, sum(reserved) AS reserved
-    FROM payonce.spend_amounts
-    WHERE day BETWEEN $1::date AND $2::date OR day > @SPEND_TODAY@ - 31
-        OR at_risk IS DISTINCT FROM 0 OR reserved <> 0
+    FROM (
+        SELECT currency, day, attempts, unpriced, spent, estimated, reserved, at_risk
+        FROM payonce.spend_amounts
+        WHERE day BETWEEN $1::date AND $2::date OR day > @SPEND_TODAY@ - 31
+        UNION ALL
+        -- Of other days, only what is reserved or at risk is shown.
+        SELECT currency, day, attempts, unpriced, 0, 0, coalesce(reserved - at_risk, 0), at_risk
+        FROM payonce.spend_open
+        WHERE NOT (day BETWEEN $1::date AND $2::date OR day > @SPEND_TODAY@ - 31)
+            AND (at_risk IS DISTINCT FROM 0 OR reserved <> 0)) a
     GROUP BY 1, 2
     HAVING @SPEND_EXISTS@),
 w AS (SELECT ($2 - $1) / 92 + 1 AS days),

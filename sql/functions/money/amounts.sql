@@ -25,7 +25,9 @@ AS $$
 BEGIN
 	reserved := 0;
 	at_risk := 0;
-	IF s.reserved <> 0 OR s.job_id IS NOT NULL THEN
+	-- Only a job's budget of payonce.conf counts reservations as spent.
+	IF s.reserved <> 0 OR (CASE WHEN s.job_id IS NOT NULL THEN (SELECT b.by_host NOT IN
+	    ('payonce run', 'payonce batch') FROM payonce.budget b WHERE b.name = s.name) END) THEN
 		SELECT coalesce(sum(a.reserved), 0), coalesce(sum(a.at_risk), 0)
 		  INTO reserved, at_risk FROM payonce.attempt_amounts a, payonce.budget b
 		 WHERE (a.status IN ('RUNNING', 'SUBMITTED') OR a.status = 'OUTCOME_UNKNOWN')

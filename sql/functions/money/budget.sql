@@ -46,50 +46,6 @@ LANGUAGE sql STABLE AS $$
 		+ ('1 ' || p_per)::interval) AT TIME ZONE 'UTC' END
 $$;
 
--- What a budget has spent in its period, and what is reserved: the estimates of
--- what is under way or parked.  Each budget gets a plan of its own: one for all
--- reads the days of ten thousand customers for each of them, since it cannot know
--- that b.customer is set (35 ms and not 1).
-CREATE OR REPLACE FUNCTION payonce.budget_used(b payonce.budget, p_customer text,
-    OUT spent numeric, OUT reserved numeric)
-LANGUAGE plpgsql STABLE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-    SET plan_cache_mode = force_custom_plan
-AS $$
-DECLARE
-	v_since	date := payonce.period_start(b.per);
-BEGIN
-	IF b.by_host IN ('payonce run', 'payonce batch') THEN
-		SELECT * INTO spent, reserved FROM payonce.run_used(b.job_id);
-		RETURN;
-	ELSIF b.job_id IS NOT NULL THEN
-		SELECT coalesce(sum(a.spent), 0), coalesce(sum(a.at_risk), 0)
-		  INTO spent, reserved FROM payonce.attempt_cost a
-		 WHERE a.job_id = b.job_id
-		   AND coalesce(a.currency, 'USD') = b.currency
-		   AND (a.at AT TIME ZONE 'UTC')::date >= v_since;
-		RETURN;
-	END IF;
-	SELECT coalesce(sum(d.spent), 0) INTO spent FROM payonce.spend_day d
-	 WHERE d.day >= v_since AND coalesce(d.currency, 'USD') = b.currency
-	   AND (b.kind IS NULL OR d.kind = b.kind)
-	   AND payonce.in_budget_scope(b.by_host, b.per, d.kind)
-	   AND (b.provider IS NULL OR d.provider = b.provider)
-	   AND (b.customer IS NULL OR d.customer = p_customer);
-	-- an attempt that was given up may have been billed
-	SELECT budget_used.spent + coalesce(sum(a.spent - a.estimated), 0),
-	    coalesce(sum(a.estimated + a.at_risk), 0)
-	  INTO spent, reserved FROM payonce.attempt_cost a
-	 WHERE (a.status IN ('RUNNING', 'SUBMITTED')
-	    OR a.status = 'OUTCOME_UNKNOWN')
-	   AND coalesce(a.currency, 'USD') = b.currency
-	   AND (a.at AT TIME ZONE 'UTC')::date >= v_since
-	   AND (b.kind IS NULL OR a.kind = b.kind)
-	   AND payonce.in_budget_scope(b.by_host, b.per, a.kind)
-	   AND (b.provider IS NULL OR a.provider = b.provider)
-	   AND (b.customer IS NULL OR a.customer = p_customer);
-END $$;
-
 -- Tells each step of a budget once in its period: to who listens, and to the
 -- program of the kind "alert", if a host has such a kind.  p_is_full: a task did
 -- not fit any more.
@@ -127,6 +83,22 @@ BEGIN
 	END LOOP;
 END $$;
 
+-- The budgets whose scope has such a task.  The planner inlines this function.
+CREATE OR REPLACE FUNCTION payonce.budgets_matching(t payonce.generation_task)
+RETURNS SETOF payonce.budget LANGUAGE sql STABLE AS $$
+	SELECT b.* FROM payonce.budget b
+	 -- The index budget_owner skips the limits of other runs and customers.
+	 WHERE coalesce(b.job_id, 0) = ANY (ARRAY[0, t.job_id])
+	   AND coalesce(b.customer, '*') = ANY (ARRAY['*', t.customer])
+	   AND ((b.job_id IS NULL OR b.job_id = t.job_id)
+	   AND (b.customer IS NULL OR t.customer IS NOT NULL)) IS TRUE
+	   AND (b.kind IS NULL OR b.kind = t.kind)
+	   AND (b.provider IS NULL OR b.provider = t.provider)
+	   -- A guest's budget may count all spending, but limits only that guest.
+	   AND (payonce.guest_of(b.by_host) IS NULL
+	    OR payonce.guest_of(b.by_host) = payonce.guest_of(t.kind))
+$$;
+
 CREATE OR REPLACE FUNCTION payonce.budgets_of(t payonce.generation_task)
 RETURNS SETOF payonce.budget
 LANGUAGE plpgsql STABLE SECURITY DEFINER
@@ -134,17 +106,9 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER
 AS $$
 BEGIN
 	RETURN QUERY
-	SELECT b.* FROM payonce.budget b
-	 WHERE (b.kind IS NULL OR b.kind = t.kind)
-	   AND (b.provider IS NULL OR b.provider = t.provider)
-	   AND (b.job_id IS NULL OR b.job_id = t.job_id)
-	   AND (b.customer IS NULL OR b.customer = t.customer
-	    OR (b.customer = '*' AND t.customer IS NOT NULL))
-	   -- A guest's budget may count all spending, but limits only that guest.
-	   AND (payonce.guest_of(b.by_host) IS NULL
-	    OR payonce.guest_of(b.by_host) = payonce.guest_of(t.kind))
-	   -- set_customer_limit() replaces the budget for all
-	   AND (b.customer IS DISTINCT FROM '*'
+	SELECT b.* FROM (SELECT * FROM payonce.budgets_matching(t) OFFSET 0) b
+	 -- set_customer_limit() replaces the budget for all
+	 WHERE (b.customer IS DISTINCT FROM '*'
 	    OR NOT EXISTS (SELECT FROM payonce.budget o
 		WHERE o.customer = t.customer AND o.by_host = ''
 		  AND (o.per, o.currency, o.kind, o.provider, o.job_id)
@@ -234,7 +198,8 @@ END $$;
 -- the money of ten.  Each host asks for it with host_seen().
 CREATE OR REPLACE FUNCTION payonce.use_freed_money(p_host text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
 DECLARE
 	v	record;
@@ -278,37 +243,3 @@ BEGIN
 		END IF;
 	END LOOP;
 END $$;
-
--- Where each customer has as much, all are added up at once: there may be
--- thousands.
-CREATE OR REPLACE VIEW payonce.budget_status AS
-SELECT b.name, b.kind, b.provider, u.customer, b.job_id, b.currency, b.per,
-    b.hard, b.soft, u.spent, u.reserved, b.hard - u.spent - u.reserved AS "left",
-    payonce.period_end(b.per) AS turns_at, a.step AS alert, a.at AS alerted_at,
-    a.detail AS alert_detail
-  FROM payonce.budget b
- CROSS JOIN LATERAL (
-	SELECT b.customer, o.spent, o.reserved
-	  FROM payonce.budget_used(b, b.customer) o
-	 WHERE b.customer IS DISTINCT FROM '*' OR b.job_id IS NOT NULL
-	UNION ALL
-	SELECT s.customer, coalesce(sum(s.spent + s.at_risk - s.reserved), 0),
-	    coalesce(sum(s.reserved), 0)
-	  FROM payonce.spend_part s
-	 WHERE b.customer = '*' AND b.job_id IS NULL
-	   AND s.customer IS NOT NULL
-	   AND s.day >= payonce.period_start(b.per)
-	   AND coalesce(s.currency, 'USD') = b.currency
-	   AND (b.kind IS NULL OR s.kind = b.kind)
-	   AND (b.provider IS NULL OR s.provider = b.provider)
-	 GROUP BY s.customer
-	HAVING NOT EXISTS (SELECT FROM payonce.budget o
-		WHERE o.customer = s.customer AND o.by_host = ''
-		  AND (o.per, o.currency, o.kind, o.provider, o.job_id)
-		    IS NOT DISTINCT FROM
-		    (b.per, b.currency, b.kind, b.provider, b.job_id))) u
-  LEFT JOIN LATERAL (
-	SELECT l.step, l.at, l.detail FROM payonce.alert l
-	 WHERE l.budget = b.name AND l.customer = coalesce(u.customer, '')
-	   AND l.since = payonce.period_start(b.per)
-	 ORDER BY l.at DESC LIMIT 1) a ON true;

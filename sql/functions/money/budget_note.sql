@@ -3,7 +3,13 @@
 -- Budgets that match nothing, limits that are approximate, and models of which they
 -- admit one request at a time (guess.sql).
 CREATE OR REPLACE VIEW payonce.budget_note AS
-WITH b AS (
+WITH RECURSIVE buyer AS (
+	-- This reads one index entry for each customer.
+	SELECT min(d.customer) AS customer FROM payonce.spend_day d
+	UNION ALL
+	SELECT (SELECT min(d.customer) FROM payonce.spend_day d WHERE d.customer > p.customer)
+	  FROM buyer p WHERE p.customer IS NOT NULL),
+b AS (
 	SELECT DISTINCT CASE u.by_host WHEN '' THEN 'a customer''s limit'
 		ELSE 'budget ' || u.name END AS title,
 	    u.kind, u.provider, u.per, u.hard IS NOT NULL AS is_hard,
@@ -23,7 +29,8 @@ SELECT k.kind IS NULL AS is_fault, CASE WHEN k.kind IS NULL
   LEFT JOIN LATERAL (
 	-- A command's limit spans kinds that its user may never call, so it omits those.
 	SELECT k.bound_caveat AS caveat, NULL::bigint AS task_id
-	 WHERE NOT b.is_by_command OR k.kind IN (SELECT s.kind FROM payonce.spend_part s)
+	 WHERE NOT b.is_by_command OR k.kind IN (SELECT e.kind FROM payonce.spend_ever e
+		UNION SELECT o.kind FROM payonce.spend_open o)
 	UNION ALL
 	SELECT s.caveat, s.task_id FROM payonce.bound_caveat s
 	 WHERE s.kind = k.kind AND s.day >= payonce.period_start(b.per)
@@ -47,23 +54,32 @@ SELECT false, format('under a hard limit, one request for %s runs at a time unti
 	 WHERE s.kind = k.kind AND t.is_guess AND EXISTS (SELECT FROM b
 		WHERE b.is_hard AND s.day >= payonce.period_start(b.per))) m(model)
  WHERE k.estimate IS NULL AND NOT EXISTS (SELECT FROM payonce.spend_day d
-	WHERE d.provider = k.provider AND d.model = m.model AND d.dearest IS NOT NULL)
+	WHERE d.provider = k.provider AND d.model = m.model AND d.dearest IS NOT NULL
+	  AND hashtext(coalesce(d.model, '')) = hashtext(m.model) OFFSET 0)
 UNION
 SELECT false, format('budget %s omits requests of unknown cost: %s', u.name,
     sum(s.unpriced))
-  FROM payonce.budget u
-  JOIN payonce.spend_part s ON s.day >= payonce.period_start(u.per)
+  FROM payonce.budget u JOIN (
+	SELECT p.day, p.kind, p.provider, c.scope, sum(p.unpriced) AS unpriced
+	  FROM (SELECT d.day, d.kind, d.provider, d.customer, d.unpriced FROM payonce.spend_day d
+		 WHERE d.unpriced <> 0 AND NOT payonce.is_carrier(d.provider)
+		UNION ALL
+		SELECT o.day, o.kind, o.provider, o.customer, o.unpriced FROM payonce.spend_open o
+		 WHERE o.unpriced <> 0) p,
+	       LATERAL (SELECT '' UNION SELECT p.customer
+		UNION SELECT '*' WHERE p.customer IS NOT NULL) c(scope)
+	 WHERE p.day >= (SELECT min(payonce.period_start(o.per))
+		FROM payonce.budget o WHERE o.job_id IS NULL)
+	 GROUP BY 1, 2, 3, 4) s ON s.scope = coalesce(u.customer, '')
+   AND s.day >= payonce.period_start(u.per)
    AND s.kind = coalesce(u.kind, s.kind)
    AND s.provider = coalesce(u.provider, s.provider)
-   AND (u.customer IS NULL OR s.customer = u.customer
-    OR (u.customer = '*' AND s.customer IS NOT NULL))
- WHERE s.unpriced <> 0 AND u.job_id IS NULL
+ WHERE u.job_id IS NULL
  GROUP BY u.name HAVING sum(s.unpriced) > 0
 UNION
 SELECT true, format('budget %s is for customer "%s", but tasks say "%s"',
     u.name, u.customer, min(d.customer))
   FROM payonce.budget u
-  JOIN payonce.spend_day d ON lower(trim(d.customer)) = lower(trim(u.customer))
- WHERE u.customer <> '*' AND NOT EXISTS (SELECT FROM payonce.spend_day e
-	WHERE e.customer = u.customer)
- GROUP BY u.name, u.customer;
+  JOIN buyer d ON lower(trim(d.customer)) = lower(trim(u.customer))
+ WHERE u.customer <> '*'
+ GROUP BY u.name, u.customer HAVING bool_and(d.customer <> u.customer);

@@ -298,15 +298,8 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER
 AS $$
 BEGIN
 	RETURN QUERY
-	SELECT b.estimate, b.currency FROM payonce.budget b
+	SELECT b.estimate, b.currency FROM payonce.budgets_matching(t) b
 	 WHERE b.estimate IS NOT NULL AND NOT payonce.is_unlisted(t.provider)
-	   AND (b.kind IS NULL OR b.kind = t.kind)
-	   AND (b.provider IS NULL OR b.provider = t.provider)
-	   AND (b.job_id IS NULL OR b.job_id = t.job_id)
-	   AND (b.customer IS NULL OR b.customer = t.customer
-	    OR (b.customer = '*' AND t.customer IS NOT NULL))
-	   AND (payonce.guest_of(b.by_host) IS NULL
-	    OR payonce.guest_of(b.by_host) = payonce.guest_of(t.kind))
 	 ORDER BY b.estimate DESC, b.name LIMIT 1;
 END $$;
 

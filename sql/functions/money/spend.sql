@@ -151,11 +151,11 @@ CREATE TRIGGER count_spend
      OR OLD.currency IS DISTINCT FROM NEW.currency))
     EXECUTE FUNCTION payonce.count_spend();
 
--- Makes one row of many again, for each day that something was added to.  Each
+-- Makes one row of many again, for each sum that something was added to.  Each
 -- host asks for it with host_seen(); one at a time is enough.
 CREATE OR REPLACE FUNCTION payonce.add_up_spend() RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 BEGIN
 	IF NOT pg_try_advisory_xact_lock(
@@ -163,9 +163,15 @@ BEGIN
 		RETURN;
 	END IF;
 	WITH part AS (
-		DELETE FROM payonce.spend_day d
-		 WHERE d.day IN (SELECT s.day FROM payonce.spend_day s
-			WHERE s.status IS NOT NULL)
+		DELETE FROM payonce.spend_day d WHERE d.ctid = ANY (ARRAY(
+			SELECT o.ctid FROM (
+				SELECT DISTINCT s.day, s.kind, s.provider, s.model, s.customer, s.currency
+				  FROM payonce.spend_day s WHERE s.status IS NOT NULL) n, LATERAL (
+				SELECT s.ctid FROM payonce.spend_day s
+				 WHERE s.day = n.day AND coalesce(s.customer, '') = coalesce(n.customer, '')
+				   AND (s.kind, s.provider, s.model, s.customer, s.currency)
+				    IS NOT DISTINCT FROM (n.kind, n.provider, n.model, n.customer, n.currency)
+				OFFSET 0) o))
 		RETURNING d.*),
 	total AS (
 		INSERT INTO payonce.spend_total AS t (kind, provider, currency,
@@ -212,21 +218,41 @@ BEGIN
 	PERFORM payonce.learn_prices();
 END $$;
 
--- The sums of what has ended, and each attempt that has not, for who adds them up
--- by something else.  reserved: what of spent and at_risk is no bill yet and stands
--- for an attempt that has not ended.
+-- What all ended tasks have cost, and the corrections of reconcile(), without reading
+-- their days.
+CREATE OR REPLACE VIEW payonce.spend_ever AS
+SELECT e.* FROM (
+	SELECT t.kind, nullif(t.provider, '') AS provider, t.currency, t.tasks AS attempts,
+	    t.unpriced, t.spent
+	  FROM payonce.spend_total t
+	UNION ALL
+	SELECT d.kind, d.provider, d.currency, d.attempts, d.unpriced, d.spent
+	  FROM payonce.spend_day d WHERE d.status IS NOT NULL
+	UNION ALL
+	SELECT d.kind, d.provider, d.currency, d.attempts, d.unpriced, d.spent
+	  FROM payonce.spend_day d WHERE d.kind = '(reconciled)') e
+ WHERE NOT payonce.is_carrier(e.provider) OR e.spent <> 0;
+
+-- Each attempt that is in flight or lost.  reserved is the part of spent and at_risk
+-- that has no bill yet.
+CREATE OR REPLACE VIEW payonce.spend_open AS
+SELECT (c.at AT TIME ZONE 'UTC')::date AS day, c.kind, c.provider, c.model, c.customer,
+    c.currency, 1 AS attempts, (c.spent + c.at_risk IS NULL)::int AS unpriced, c.spent,
+    c.estimated, c.at_risk, c.estimated + c.at_risk AS reserved, c.job_id
+  FROM payonce.attempt_cost c
+ -- These are the conditions of the indexes task_in_flight and task_parked.
+ WHERE c.status IN ('RUNNING', 'SUBMITTED') OR c.status = 'OUTCOME_UNKNOWN';
+
+-- The sums of what has ended, and each attempt that has not, for reports that group them.
 CREATE OR REPLACE VIEW payonce.spend_part AS
 SELECT d.day, d.kind, d.provider, d.model, d.customer, d.currency, d.attempts,
     d.unpriced, d.spent, d.estimated, 0 AS at_risk, 0 AS reserved
   FROM payonce.spend_day d
  WHERE NOT payonce.is_carrier(d.provider) OR d.spent <> 0
 UNION ALL
-SELECT (c.at AT TIME ZONE 'UTC')::date, c.kind, c.provider, c.model, c.customer,
-    c.currency, 1, (c.spent + c.at_risk IS NULL)::int, c.spent, c.estimated,
-    c.at_risk, c.estimated + c.at_risk
-  FROM payonce.attempt_cost c
--- in the words of the indexes task_in_flight and task_parked
- WHERE c.status IN ('RUNNING', 'SUBMITTED') OR c.status = 'OUTCOME_UNKNOWN';
+SELECT o.day, o.kind, o.provider, o.model, o.customer, o.currency, o.attempts,
+    o.unpriced, o.spent, o.estimated, o.at_risk, o.reserved
+  FROM payonce.spend_open o;
 
 CREATE OR REPLACE VIEW payonce.spend AS
 SELECT s.day, s.kind, s.provider, s.model, s.customer, s.currency,

@@ -1,0 +1,126 @@
+-- budget_use.sql - what a budget has used.  No sum reads days before its period.
+
+-- What the ended tasks of a budget have cost.  A job's budget in payonce.conf has no
+-- such sum, and budget_used() adds up its tasks.
+CREATE OR REPLACE FUNCTION payonce.budget_ended(b payonce.budget, p_customer text)
+RETURNS numeric LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+DECLARE
+	v_since	date := payonce.period_start(b.per);
+BEGIN
+	IF b.job_id IS NOT NULL THEN
+		RETURN (SELECT coalesce(sum(s.spent), 0) FROM payonce.run_spend s
+		    WHERE s.job_id = b.job_id AND s.currency = b.currency);
+	ELSIF b.customer IS NOT NULL THEN
+		RETURN (SELECT coalesce(sum(d.spent), 0) FROM payonce.spend_day d
+		    WHERE d.customer = p_customer AND d.day >= v_since
+		      AND payonce.budget_counts(b, d.kind, d.provider, d.currency));
+	ELSIF b.per = 'ever' THEN
+		RETURN (SELECT coalesce(sum(e.spent), 0) FROM payonce.spend_ever e
+		    WHERE payonce.budget_counts(b, e.kind, e.provider, e.currency));
+	END IF;
+	RETURN (SELECT coalesce(sum(d.spent), 0) FROM payonce.spend_day d
+	    WHERE d.day >= v_since AND payonce.budget_counts(b, d.kind, d.provider, d.currency));
+END $$;
+
+-- Whether a budget counts an amount, apart from its day, customer and job.
+CREATE OR REPLACE FUNCTION payonce.budget_counts(b payonce.budget, p_kind text,
+    p_provider text, p_currency text) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT coalesce(p_currency, 'USD') = b.currency
+	    AND (b.kind IS NULL OR p_kind = b.kind)
+	    AND (b.provider IS NULL OR p_provider = b.provider)
+	    AND payonce.in_budget_scope(b.by_host, b.per, p_kind)
+$$;
+
+-- What a budget has spent in its period, and what is reserved: the estimates of the
+-- attempts that are in flight or lost.
+CREATE OR REPLACE FUNCTION payonce.budget_used(b payonce.budget, p_customer text,
+    OUT spent numeric, OUT reserved numeric)
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_custom_plan
+AS $$
+DECLARE
+	v_since	date := payonce.period_start(b.per);
+BEGIN
+	IF b.by_host IN ('payonce run', 'payonce batch') THEN
+		SELECT * INTO spent, reserved FROM payonce.run_used(b.job_id);
+	ELSIF b.job_id IS NOT NULL THEN
+		SELECT coalesce(sum(a.spent), 0), coalesce(sum(a.at_risk), 0)
+		  INTO spent, reserved FROM payonce.attempt_cost a
+		 WHERE a.job_id = b.job_id
+		   AND coalesce(a.currency, 'USD') = b.currency
+		   AND (a.at AT TIME ZONE 'UTC')::date >= v_since;
+	ELSE
+		SELECT payonce.budget_ended(b, p_customer) + coalesce(sum(o.spent - o.estimated), 0),
+		    coalesce(sum(o.reserved), 0)
+		  INTO spent, reserved FROM payonce.spend_open o
+		 WHERE o.day >= v_since AND (b.customer IS NULL OR o.customer = p_customer)
+		   AND payonce.budget_counts(b, o.kind, o.provider, o.currency);
+	END IF;
+END $$;
+
+-- budget_used() for every budget but those for each customer.  There may be thousands of
+-- limits of customers, runs and batches, so the open attempts are read once for them all.
+CREATE OR REPLACE VIEW payonce.budget_use AS
+SELECT b.name, b.customer, u.spent, u.reserved
+  FROM payonce.budget b, payonce.budget_used(b, b.customer) u
+ WHERE CASE WHEN b.job_id IS NULL THEN b.by_host <> '' AND b.customer IS DISTINCT FROM '*'
+	ELSE b.by_host NOT IN ('payonce run', 'payonce batch') END
+UNION ALL
+SELECT b.name, b.customer,
+    payonce.budget_ended(b, b.customer) + coalesce(sum(o.spent - o.estimated), 0),
+    coalesce(sum(o.reserved), 0)
+  FROM payonce.budget b
+  LEFT JOIN (SELECT * FROM payonce.spend_open s WHERE s.day BETWEEN (
+	SELECT min(payonce.period_start(c.per)) FROM payonce.budget c
+	 WHERE c.customer IS NOT NULL) AND 'infinity' OFFSET 0) o ON o.customer = b.customer
+   AND o.day >= payonce.period_start(b.per) AND coalesce(o.currency, 'USD') = b.currency
+   AND (b.kind IS NULL OR o.kind = b.kind) AND (b.provider IS NULL OR o.provider = b.provider)
+ WHERE b.job_id IS NULL AND b.by_host = ''
+ GROUP BY b.name
+UNION ALL
+SELECT b.name, b.customer,
+    payonce.budget_ended(b, NULL) + coalesce(sum(o.spent - o.estimated), 0),
+    coalesce(sum(o.reserved), 0)
+  FROM payonce.budget b
+  LEFT JOIN (TABLE payonce.spend_open OFFSET 0) o ON o.job_id = b.job_id
+   AND coalesce(o.currency, 'USD') = b.currency
+ WHERE b.by_host IN ('payonce run', 'payonce batch')
+ GROUP BY b.name;
+
+-- A view runs with its reader's settings.  A condition on the customer must therefore
+-- reach every branch, or PostgreSQL overestimates the query and compiles it each time.
+CREATE OR REPLACE VIEW payonce.budget_status AS
+SELECT b.name, b.kind, b.provider, u.customer, b.job_id, b.currency, b.per,
+    b.hard, b.soft, u.spent, u.reserved, b.hard - u.spent - u.reserved AS "left",
+    payonce.period_end(b.per) AS turns_at, a.step AS alert, a.at AS alerted_at,
+    a.detail AS alert_detail
+  FROM (TABLE payonce.budget_use
+	UNION ALL
+	SELECT e.name, c.* FROM payonce.budget e, LATERAL (
+		SELECT s.customer, coalesce(sum(s.spent + s.at_risk - s.reserved), 0),
+		    coalesce(sum(s.reserved), 0)
+		  FROM payonce.spend_part s
+		 WHERE s.customer IS NOT NULL
+		   -- Without an upper bound the planner expects a third of all days.
+		   AND s.day BETWEEN payonce.period_start(e.per) AND 'infinity'
+		   AND coalesce(s.currency, 'USD') = e.currency
+		   AND (e.kind IS NULL OR s.kind = e.kind)
+		   AND (e.provider IS NULL OR s.provider = e.provider)
+		 GROUP BY s.customer
+		HAVING NOT EXISTS (SELECT FROM payonce.budget o
+			WHERE o.customer = s.customer AND o.by_host = ''
+			  AND (o.per, o.currency, o.kind, o.provider, o.job_id)
+			    IS NOT DISTINCT FROM
+			    (e.per, e.currency, e.kind, e.provider, e.job_id) OFFSET 0)) c
+	 WHERE e.customer = '*' AND e.job_id IS NULL) u
+ CROSS JOIN LATERAL (SELECT * FROM payonce.budget o WHERE o.name = u.name OFFSET 0) b
+  LEFT JOIN LATERAL (
+	SELECT l.step, l.at, l.detail FROM payonce.alert l
+	 WHERE l.budget = b.name AND l.customer = coalesce(u.customer, '')
+	   AND l.since = payonce.period_start(b.per)
+	 ORDER BY l.at DESC LIMIT 1) a ON true;
