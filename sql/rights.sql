@@ -125,7 +125,8 @@ GRANT EXECUTE ON FUNCTION payonce.run_admit, payonce.run_settle,
 GRANT EXECUTE ON FUNCTION payonce.run_route, payonce.run_miss TO payonce_gateway;
 GRANT EXECUTE ON FUNCTION payonce.run_exempt, payonce.run_note_upload,
     payonce.run_file_of TO payonce_gateway;
-GRANT EXECUTE ON FUNCTION payonce.run_list_saved TO payonce_operator;
+GRANT EXECUTE ON FUNCTION payonce.run_list_saved, payonce.run_set_estimate
+    TO payonce_operator;
 GRANT EXECUTE ON FUNCTION payonce.run_decide, payonce.run_decide_expected
     TO payonce_operator;
 GRANT EXECUTE ON FUNCTION payonce.run_key, payonce.run_print_of, payonce.run_n_of,

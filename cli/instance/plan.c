@@ -60,6 +60,7 @@ write_and_load(const struct plan *p, const struct buf *text, const char *next,
 	return rc;
 }
 
+/* For the empty pattern, see is_for_runs in struct conf_kind. */
 static int
 put_kind(const struct plan *p, const char *name, struct buf *text)
 {
@@ -97,11 +98,13 @@ put_kind(const struct plan *p, const char *name, struct buf *text)
 		return EXIT_CODE_USAGE;
 	}
 	return buf_printf(text, "kind %s%s%s { provider = %s  model = '%s'%s%s"
-	    "%s  models = {'*'}  concurrency = %s }\n", name, guest[0] != '\0' ?
-	    GUEST_MARK : "", guest, name, model != NULL ? model : "MODEL",
-	    e.more, estimate != NULL ? "  estimate = " : "",
-	    estimate != NULL ? estimate : "", concurrency != NULL ?
-	    concurrency : usual) == 0 ? 0 : EXIT_CODE_FAILED;
+	    "%s  models = {%s'*'}  concurrency = %s }\n", name,
+	    guest[0] != '\0' ? GUEST_MARK : "", guest, name,
+	    model != NULL ? model : "MODEL", e.more,
+	    estimate != NULL ? "  estimate = " : "",
+	    estimate != NULL ? estimate : "", p->provider == NULL ? "'', " : "",
+	    concurrency != NULL ? concurrency : usual) == 0 ? 0 :
+	    EXIT_CODE_FAILED;
 }
 
 static int

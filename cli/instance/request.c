@@ -235,7 +235,8 @@ request_make(const struct cli *cli, const struct instance *o, struct buf *ret)
 	    !message_add(ret, "adopts", o->role == INSTANCE_RUN ? "" : NULL) ||
 	    !message_add(ret, "concurrency", o->concurrency) ||
 	    !message_add(ret, "listen", o->listen) ||
-	    !message_add(ret, "estimate", o->estimate) ||
+	    !message_add(ret, "estimate", o->role != INSTANCE_RUN ?
+	    o->estimate : NULL) ||
 	    !add_file(cli, ret, "key", o->key_file) ||
 	    !add_file(cli, ret, "settings", o->settings) ||
 	    !add_settings_path(o, ret))

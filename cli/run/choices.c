@@ -92,6 +92,9 @@ choices_check(const struct attempt *a, bool is_own)
 	if (!is_amount(c->rebuy_below) || !is_amount(c->rebuy_total))
 		return cli_usage(a->cli, "%s and --rebuy-total take an amount "
 		    "in USD such as 0.10", c->rebuy_option);
+	if (!is_amount(c->estimate))
+		return cli_usage(a->cli, "--estimate takes an amount such as "
+		    "0.03");
 	if (c->rebuy_total != NULL && c->rebuy_below == NULL)
 		return cli_usage(a->cli, "--rebuy-total needs --rebuy-below or "
 		    REBUY_EXPECTED);
@@ -247,6 +250,10 @@ decide(struct attempt *a, const char *job)
 	    3, (const char *[]){ job, a->id, c->remembered.is_yes ? "t" :
 	    "f" }) != 1)
 		rc = EXIT_CODE_FAILED;
+	if (rc == 0 && c->estimate != NULL &&
+	    db_count(a->cli, "SELECT payonce.run_set_estimate($1, $2, $3)", 3,
+	    (const char *[]){ job, a->id, c->estimate }) != 1)
+		rc = EXIT_CODE_FAILED;
 	return rc;
 }
 
@@ -304,7 +311,7 @@ choices_apply(struct attempt *a)
 	else if (a->own != NULL && c->rebuy_below == NULL)
 		recall_decision(a);
 	needs_operator = c->rebuy_below != NULL || c->pass[0] != NULL ||
-	    c->retries_parked;
+	    c->retries_parked || c->estimate != NULL;
 	if (report_is_old(a) && (needs_operator || c->redo[0] != NULL ||
 	    c->new_address != NULL || c->is_strict || c->is_fresh ||
 	    c->park != NULL || c->ignores_signatures)) {

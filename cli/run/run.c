@@ -392,6 +392,7 @@ cmd_run(struct cli *cli, int argc, char **argv)
 	if ((rc = choices_merge(cli, c, max_spend, expected)) != 0)
 		return rc;
 	a.name = argv[0];
+	c->estimate = instance.options.estimate;
 	c->is_strict |= c->only_replays;
 	instance.says_real_money = is_own;
 	/* A replay spends no money, so --state is enough. */

@@ -28,6 +28,7 @@ struct choices {
 	const char	*rebuy_below, *rebuy_total;
 	const char	*rebuy_option;	/* that has given rebuy_below */
 	struct rebuy	 remembered;	/* is_yes: it has, instead */
+	const char	*estimate;
 	const char	*park;
 	const char	*new_address;
 	const char	*redo[REPEATS_MAX + 1];

@@ -477,7 +477,8 @@ read_kind(struct parse *p, cfg_t *sec, const struct conf *conf,
 		p->problems->rc = PO_ENOMEM;
 	read_text(p, sec, "provider", NULL, &k->provider);
 	read_text(p, sec, "model", NULL, &k->model);
-	(void)read_words(p, cfg_getopt(sec, "models"), &k->models);
+	k->is_for_runs = read_words(p, cfg_getopt(sec, "models"), &k->models) &&
+	    k->models[0][0] == '\0';
 	read_command(p, sec, k);
 	events_read(p, sec, k);
 	read_concurrency(p, sec, conf, k);
@@ -746,7 +747,7 @@ check_estimates(struct parse *p, const struct conf *conf,
 		    strcmp(b->provider, k->provider) != 0))
 			continue;
 		if (k->estimate == NULL && b->estimate == NULL &&
-		    !can_reserve(conf, k))
+		    !k->is_for_runs && !can_reserve(conf, k))
 			problem_add(p->problems, p->path, k->line, "kind %s: "
 			    "expected an estimate, since budget %s has a "
 			    "limit; give the price of a task, here or as the "

@@ -25,6 +25,11 @@ struct conf_kind {
 	const char *prefix;		/* the account's name: "openai" */
 	char	 *model;		/* default model, or NULL */
 	char	**models;		/* patterns, NULL-terminated; or NULL */
+	/*
+	 * The first pattern is empty, as in the kinds that a private instance
+	 * generates for runs.  A run brings its own models and estimate.
+	 */
+	bool	  is_for_runs;
 	char	**command;		/* NULL-terminated; NULL: paid */
 	bool	  is_webhook;		/* command has its URL */
 	char	 *events;		/* an SQL array, or NULL */

@@ -358,6 +358,16 @@ BEGIN
 	 WHERE a.attempt = p_attempt AND a.job_id = p_job;
 END $$;
 
+-- --estimate.  It decides what a budget counts, so it too needs an operator's rights.
+CREATE OR REPLACE FUNCTION payonce.run_set_estimate(p_job bigint, p_attempt text,
+    p_estimate numeric) RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	UPDATE payonce.run_attempt a SET estimate = p_estimate
+	 WHERE a.attempt = p_attempt AND a.job_id = p_job;
+END $$;
+
 -- Whether --pass covers a request.  p_paths are the spellings of its path.
 CREATE OR REPLACE FUNCTION payonce.run_pass(p_client text, p_name text,
     p_attempt text, p_paths text[], OUT is_passed boolean, OUT state text,

@@ -16,7 +16,9 @@ DECLARE
 BEGIN
 	UPDATE payonce.run_call c SET is_exempt = true WHERE c.token = p_token
 	RETURNING c.job_id, c.attempt INTO a.job_id, a.attempt;
-	IF p_has_price OR (SELECT p.currency FROM payonce.price_of(p_kind, p_model) p) = 'USD' THEN
+	IF p_has_price OR (SELECT p.currency FROM payonce.price_of(p_kind, p_model) p) = 'USD'
+	    OR (NOT p_is_unlisted AND EXISTS (SELECT FROM payonce.run_attempt u
+		WHERE (u.attempt, u.job_id) = (a.attempt, a.job_id) AND u.estimate IS NOT NULL)) THEN
 		RETURN;
 	END IF;
 	UPDATE payonce.run_attempt u SET unpriced = coalesce(u.unpriced, '{}')

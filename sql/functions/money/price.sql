@@ -33,18 +33,36 @@ LANGUAGE sql STABLE PARALLEL UNSAFE AS $$
 	LIMIT 1
 $$;
 
+-- The --estimate for a task, in USD, or NULL.  It is that of the latest run attempt that
+-- has asked for the task.  An unlisted path has only --price.
+CREATE OR REPLACE FUNCTION payonce.run_estimate(p_task bigint) RETURNS numeric
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+BEGIN
+	RETURN (SELECT a.estimate FROM payonce.generation_task t
+	    JOIN payonce.run_call c ON (c.job_id, c.print, c.n) = (t.job_id,
+		payonce.run_print_of(t.dedupe_key), payonce.run_n_of(t.dedupe_key))
+	    JOIN payonce.run_attempt a ON (a.attempt, a.job_id) = (c.attempt, c.job_id)
+	   WHERE t.id = p_task AND NOT payonce.is_unlisted(t.provider)
+	   ORDER BY a.began_at DESC LIMIT 1);
+END $$;
+
 -- What the mark records about money.  The estimate is the first of: the worker's, a
 -- budget's reservation (reserve.sql), the provider's quote, the row's, a known price,
--- the kind's.  The planner inlines this function too.
+-- the kind's.  A run's --estimate raises the last two.  The planner inlines this function too.
 CREATE OR REPLACE FUNCTION payonce.cost_at_mark(c payonce.change, p_reserved jsonb)
 RETURNS TABLE (estimate numeric, bound numeric, currency text, is_guess boolean)
 LANGUAGE sql STABLE AS $$
 	SELECT coalesce(c.estimate, (p_reserved->>0)::numeric,
-		CASE WHEN c.is_quoted THEN c.cost END, t.cost_estimated, p.price, c.cost),
+		CASE WHEN c.is_quoted THEN c.cost END, t.cost_estimated,
+		greatest(coalesce(p.price, c.cost), r.estimate)),
 	    CASE WHEN c.bound_in = coalesce(t.currency, p.currency, c.currency, 'USD')
 		THEN c.bound END,
 	    CASE WHEN c.is_quoted THEN coalesce(c.currency, t.currency)
-		ELSE coalesce(p_reserved->>1, t.currency, p.currency, c.currency) END,
+		ELSE coalesce(p_reserved->>1, t.currency, p.currency, c.currency,
+		    CASE WHEN r.estimate IS NOT NULL THEN 'USD' END) END,
 	    nullif((p_reserved->>2)::boolean, false)
 	  FROM payonce.generation_task t
 	 CROSS JOIN (SELECT CASE WHEN c.is_listed AND c.bound_in = 'USD' THEN c.bound END) l(listed)
@@ -52,6 +70,9 @@ LANGUAGE sql STABLE AS $$
 		CASE WHEN c.caveat IS NULL THEN l.listed END,
 		CASE WHEN c.cost IS NULL THEN coalesce(l.listed, payonce.list_guess(t.id)) END) p
 	    ON true
+	 CROSS JOIN LATERAL (SELECT CASE WHEN t.dedupe_key LIKE 'payonce-run %'
+		AND coalesce(p.currency, c.currency, 'USD') = 'USD'
+		THEN payonce.run_estimate(t.id) END OFFSET 0) r(estimate)
 	 WHERE t.id = c.id
 $$;
 

@@ -364,6 +364,9 @@ BEGIN
 		v_budgets := ARRAY(SELECT u FROM payonce.budgets_of(t) u);
 		CONTINUE WHEN cardinality(v_budgets) = 0;
 
+		IF m.cost IS NULL AND t.job_id IS NOT NULL THEN
+			m.cost := payonce.run_estimate(t.id);
+		END IF;
 		v_is_guess := false;
 		v_dearest := NULL;
 		IF m.guess IS NOT NULL OR m.bound IS NULL THEN
