@@ -42,13 +42,12 @@ libcli_a_SOURCES = \
 	cli/batch/job/server.c \
 	cli/batch/job/stored.c \
 	cli/batch/job/stored.h \
-	cli/batch/match/equal.c \
 	cli/batch/match/former.c \
 	cli/batch/match/key.c \
+	cli/batch/match/match.c \
 	cli/batch/match/match.h \
 	cli/batch/match/model.c \
 	cli/batch/match/model.h \
-	cli/batch/match/signed.c \
 	cli/batch/match/source.c \
 	cli/batch/match/takes.c \
 	cli/batch/request/bounds.c \
@@ -73,6 +72,7 @@ libcli_a_SOURCES = \
 	cli/batch/sheet/workbook.c \
 	cli/batch/terminal/closing.c \
 	cli/batch/terminal/follow.c \
+	cli/batch/terminal/names.c \
 	cli/batch/terminal/preview.c \
 	cli/batch/terminal/preview.h \
 	cli/batch/terminal/propose.c \

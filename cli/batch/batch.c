@@ -138,7 +138,7 @@ batch_send_rows(struct batch *b, chunk_fn *take, void *arg)
 		    buf_left(&chunk) == 0 ? "[{" : ",{") != 0 ||
 		    source_put(b, b->nrows - left, &chunk) != 0 ||
 		    former_put(b, b->nrows - left, &chunk) != 0 ||
-		    model_put_predecessors(b, &chunk) != 0 ||
+		    match_put(b, b->nrows - left, &chunk) != 0 ||
 		    buf_printf(&chunk, "%s%s", line, is_full ? "]" : "") != 0) {
 			cli_fail(b->cli, NULL, "out of memory");
 			rc = EXIT_CODE_FAILED;
@@ -200,9 +200,7 @@ plan(struct batch *b, struct preview *p)
 		return refuse_unknown(b);
 	if (b->is_retry && b->job.id[0] != '\0' && judge_answers(b) != 0)
 		return EXIT_CODE_FAILED;
-	if (b->match.choices != NULL && takes_number(b) != 0)
-		return EXIT_CODE_FAILED;
-	return server_check(b) != 0 || equal_renumber(b) != 0 ?
+	return server_check(b) != 0 || match_rows(b) != 0 ?
 	    EXIT_CODE_FAILED : preview_show(b, p);
 }
 
@@ -285,7 +283,7 @@ enqueue(struct batch *b, bool is_detached)
 	    execute(b->cli, "BEGIN", 0, NULL) != 0 ||
 	    begin_job(b) != 0 || place_record(b) != 0 ||
 	    server_resume(b) != 0 || announce_price(b) != 0 ||
-	    batch_send_rows(b, add_chunk, NULL) != 0 ||
+	    batch_send_rows(b, add_chunk, NULL) != 0 || match_commit(b) != 0 ||
 	    end_job(b, is_detached) != 0 || futile_begin(b) != 0 ||
 	    limit_set(b) != 0 || execute(b->cli, "COMMIT", 0, NULL) != 0)
 		return EXIT_CODE_FAILED;
@@ -413,17 +411,19 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		OPT("prompt", "TEXT", &o.prompt,
 		    "or @FILE, with {{column}}; for text and media",
 		    OPT_AT_FILE),
+		OPT("name", "COLUMN", &b.sheet.name_column,
+		    "names the rows and their files, such as SKU"),
 		OPT("fields", "A,B", &o.fields,
 		    "a column each: 'team:billing|tech,rank:int'"),
 		OPT("limit", "N", &o.limit,
-		    "tries the first N rows; none buys the rest"),
+		    "tries the first N rows; --limit none: all"),
 		OPT("max-spend", "USD", &o.max_spend,
 		    "a limit over all starts of this batch, or none"),
 		OPT_FLAG("half-price", &b.job.is_half_price,
 		    "uses vendor batches, which may take a day"),
 		OPT("take", "NAME=N", b.match.take,
-		    "makes take N a row's result; "
-		    "buys the next one", OPT_REPEATS | OPT_ONCE),
+		    "chooses take N of a row; buys it only if new",
+		    OPT_REPEATS | OPT_ONCE),
 		OPT_FLAG("retry", &o.is_retry,
 		    "buys failed and canceled rows again", OPT_ONCE),
 		OPT_FLAG("retry-parked", &o.retries_parked, "buys parked rows "
@@ -449,8 +449,6 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		    "of a workbook; the first visible by default"),
 		OPT("encoding", "NAME", &b.sheet.encoding,
 		    "of text that is not Unicode: windows-1250"),
-		OPT("name", "COLUMN", &b.sheet.name_column,
-		    "names the results; \"name\" by default"),
 		OPT("text", "A,B", &b.sheet.text_columns,
 		    "columns that are always strings"),
 		OPT("attach", "A,B", &b.sheet.attach_columns,
@@ -540,6 +538,7 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	instance_leave(&o.real);
 	mem_free(o.kind);
 	mem_free(b.match.predecessors);
+	mem_free(b.match.shifts);
 	former_done(&b);
 	encoding_done(&b);
 	rows_done(&b);

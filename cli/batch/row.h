@@ -28,7 +28,12 @@ struct slot {
 	uint64_t	named_print;	/* as release 0.6 computed it */
 	uint64_t	former_print;	/* of its source's tasks; 0: no other */
 	uint64_t	trimmed_print;	/* see key_build_trimmed(); or 0 */
-	uint64_t	name_hash;	/* 0: it is named by its number */
+	uint64_t	bare_prints[2];	/* print and that, unsigned; or 0 */
+	const char	*name;		/* owned by key_see() */
+	int64_t		row_id, holder;	/* see payonce.batch_match() */
+	int		take;		/* that --take names; or 0 */
+	bool		is_numbered;	/* its name is only its position */
+	bool		is_redone, is_taken, drops_choice;
 	struct sheet_source source;	/* see source.c */
 	uint32_t	number;		/* see key_count(); 0: it is named */
 	int64_t		digest;		/* as enqueued */

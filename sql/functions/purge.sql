@@ -328,6 +328,8 @@ BEGIN
 	DELETE FROM payonce.call_body b WHERE b.task_id = ANY (v_ids);
 	DELETE FROM payonce.call_result r WHERE r.task_id = ANY (v_ids);
 	UPDATE payonce.batch_task b SET name = 'purged-' || b.task_id,
+	       name_digest = coalesce(b.name_digest,
+		payonce.name_digest(b.job_id, nullif(b.name, 'purged-' || b.task_id))),
 	       fault = NULL, detail = NULL
 	 WHERE b.task_id = ANY (v_ids);
 	PERFORM payonce.purge_attachments(v_attachments);

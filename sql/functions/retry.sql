@@ -72,9 +72,10 @@ BEGIN
 	UPDATE payonce.job j SET tasks = array_replace(j.tasks, t.id, v_id)
 	 WHERE j.id = t.job_id AND t.id = ANY (j.tasks);
 	INSERT INTO payonce.batch_task (task_id, job_id, name, line, is_redo,
-	    row_format, source, print, number, unsigned)
+	    row_format, source, print, number, unsigned, prints, row_id, is_numbered)
 	SELECT v_id, b.job_id, b.name, b.line, b.is_redo, b.row_format, b.source,
-	    b.print, b.number, b.unsigned FROM payonce.batch_task b WHERE b.task_id = t.id;
+	    b.print, b.number, b.unsigned, b.prints, b.row_id, b.is_numbered
+	  FROM payonce.batch_task b WHERE b.task_id = t.id;
 	UPDATE payonce.batch_task b SET line = NULL WHERE b.task_id = t.id;
 	RETURN v_id;
 END $$;

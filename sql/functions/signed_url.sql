@@ -160,31 +160,3 @@ BEGIN
 		THEN NOT payonce.run_is_taken(a.job_id, p_run, a.attempt, c.print, c.n) ELSE true END
 	     ORDER BY c.print <> p_print, t.id LIMIT 1);
 END $$;
-
--- The tasks that a batch has for this row with other signatures, parents first.  NULL if
--- there are none.  p_unsigned is the row's "unsigned" and "salt" (batch_add()).
-CREATE OR REPLACE FUNCTION payonce.batch_signed_tasks(p_job bigint, p_unsigned text)
-RETURNS bigint[] LANGUAGE plpgsql STABLE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
-AS $$
-BEGIN
-	RETURN (SELECT array_agg(s.id ORDER BY s.id) FROM (
-	    SELECT DISTINCT ON (t.step) t.id FROM payonce.batch_task b
-	      JOIN payonce.generation_task t ON t.id = b.task_id
-	     WHERE b.unsigned = p_unsigned AND b.job_id + 0 = p_job AND t.dedupe_key IS NOT NULL
-	     ORDER BY t.step, t.status IN ('FAILED', 'CANCELED'), t.id DESC) s);
-END $$;
-
--- How many of these rows are new only because of their signatures.
-CREATE OR REPLACE FUNCTION payonce.batch_signed_anew(p_job bigint, p_rows json, p_kind text,
-    p_model text) RETURNS bigint
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	RETURN (SELECT count(*) FROM json_array_elements(p_rows) r
-	    WHERE CASE WHEN r->'unsigned' IS NULL OR r->'skip' IS NOT NULL THEN false
-		WHEN payonce.batch_signed_tasks(p_job, concat(r->>'unsigned', r->>'salt')) IS NULL
-		THEN false
-		ELSE array_position(payonce.batch_tasks(p_job, r, p_kind, p_model), NULL) > 0 END);
-END $$;

@@ -251,6 +251,12 @@ same_since(const struct former *f, size_t row)
 	return n;
 }
 
+bool
+former_differs(const struct batch *b, size_t row)
+{
+	return b->match.former != NULL && same_since(b->match.former, row) > 0;
+}
+
 /* reading is READINGS for a row's present content. */
 static bool
 next_number(struct batch *b, uint64_t hash, int reading, uint32_t *ret)

@@ -22,20 +22,27 @@ struct batch_match {
 	bool			 ignores_signatures;
 	bool			 has_signed_urls;
 	uint64_t		 salt;		/* of its server; 0: none */
+	uint64_t		 kind;		/* a digest of it */
 	uint64_t		 target;	/* a digest of kind and model */
 	uint64_t		 options;	/* and with the other options */
 	struct former		*former;		/* NULL: not needed */
 	void			*seen;			/* see key_see() */
 	char			*predecessors;		/* see model.c */
-	size_t			 misread;		/* rows */
+	char			*shifts;	/* of their prints, as JSON */
+	size_t			 misread, moved, signed_anew;	/* rows */
 };
 
-/* signed.c */
+/* match.c */
 
-/* Writes the members by which a row with signed URLs is found.  0 or PO_E. */
-int	signed_put_row(struct batch *, const char *keyed, const char *name);
-/* Names --ignore-signatures if it would keep rows from being bought again. */
-int	signed_report(struct batch *, FILE *);
+/* Notes the prints of a row's other forms.  0 or a negative code. */
+int	match_note_forms(struct batch *, struct slot *, const struct buf *keyed,
+	    const struct buf *trimmed);
+/* Finds each row's earlier self and result; it needs the job and the salt. */
+int	match_rows(struct batch *);
+/* Appends that as members of the row; 0 or PO_ENOMEM. */
+int	match_put(const struct batch *, size_t row, struct buf *out);
+/* In the transaction that enqueues the rows, after them. */
+int	match_commit(struct batch *);
 
 /* key.c */
 
@@ -82,20 +89,19 @@ void	source_take_row(const struct batch *, struct slot *,
 /* After the rows were read; "" changes nothing. */
 void	source_take_salt(struct batch *, const char *salt);
 int64_t	source_stored_print(const struct batch *, uint64_t print);
+/* A print for that model, xor this, is the print for the batch's model. */
+int64_t	source_shift(const struct batch *, const char *model);
 /* Appends the row's source, print and number as members; 0 or PO_ENOMEM. */
 int	source_put(const struct batch *, size_t row, struct buf *out);
 /* Sets each slot's former_print. */
 int	source_match(struct batch *);
 
-/* equal.c */
-uint64_t equal_hash_name(const char *);
-/* Changes slot.number; it needs the job and the salt. */
-int	equal_renumber(struct batch *);
-
 /* former.c */
 int	former_read(struct batch *);
 /* Appends the members that a row needs, if any; 0 or a negative code. */
 int	former_put(const struct batch *, size_t row, struct buf *out);
+/* Whether an earlier release has read this row differently. */
+bool	former_differs(const struct batch *, size_t row);
 /* Marks the misread rows of a chunk; params are those of batch_add(). */
 int	former_find(struct batch *, const char *const *params);
 void	former_report(const struct batch *, FILE *);
@@ -110,6 +116,8 @@ int	takes_find(struct batch *, const struct row *, const char *name);
 size_t	takes_report_missing(const struct batch *);
 /* Numbers the job's takes.  In a transaction, it locks the job. */
 int	takes_number(struct batch *);
+/* Refuses a row's --take, which was meant for another state of the sheet. */
+int	takes_refuse_stale(const struct batch *, const struct slot *);
 /* The lines of the preview about --take and --redo. */
 void	takes_report(const struct batch *, const struct preview *, FILE *);
 void	takes_done(struct batch *);

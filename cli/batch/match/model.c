@@ -3,7 +3,7 @@
  *
  * A row's key depends on the model, so another model buys every row again.  The
  * successor of a model that has ended is the exception: its rows inherit what
- * that model has made (payonce.batch_inherited()).
+ * that model has made (sql/functions/batch/match.sql).
  */
 #include "cli/batch/match/model.h"
 
@@ -59,12 +59,31 @@ find_provider(const struct batch *b, const char *name, struct conf **shipped)
 	return p != NULL ? p->provider : NULL;
 }
 
+/* Its tasks have prints with its name, with none, or with its successor's. */
+static int
+add_predecessor(const struct batch *b, const char *model, struct buf *list,
+    struct buf *shifts)
+{
+	const int64_t	 values[] = { source_shift(b, model),
+			    source_shift(b, NULL), 0 };
+	int		 rc = buf_puts(list, buf_left(list) > 0 ? "," : "");
+	const size_t	 start = buf_left(list);
+
+	if (rc == 0)
+		rc = text_put_json(list, model, strlen(model));
+	for (size_t i = 0; rc == 0 && i < sizeof(values) / sizeof(*values); i++)
+		rc = buf_printf(shifts, "%s{\"model\":%s,\"shift\":%lld}",
+		    buf_left(shifts) > 0 ? "," : "", buf_text(list) + start,
+		    (long long)values[i]);
+	return rc;
+}
+
 int
 model_find_predecessors(struct batch *b)
 {
 	const char	*model = b->model != NULL ? b->model : b->prompt.model;
 	struct conf	*shipped = NULL;
-	struct buf	 list;
+	struct buf	 list, shifts;
 	PGresult	*res;
 	int		 rc;
 
@@ -74,33 +93,28 @@ model_find_predecessors(struct batch *b)
 	    (const char *[]){ b->job.id, b->kind, model })) == NULL)
 		return EXIT_CODE_FAILED;
 	buf_init(&list, INPUT_BYTES_MAX);
+	buf_init(&shifts, INPUT_BYTES_MAX);
 	rc = buf_puts(&list, "");
 	for (int i = 0; rc == 0 && i < PQntuples(res); i++) {
 		const char		*other = db_text(res, i, "model");
 		const struct provider	*p = find_provider(b, db_text(res, i,
 					    "provider"), &shipped);
 
-		if (p != NULL && retirement_is_replaced(p, other, model) &&
-		    (rc = buf_puts(&list, buf_left(&list) > 0 ? "," : "")) == 0)
-			rc = text_put_json(&list, other, strlen(other));
+		if (p != NULL && retirement_is_replaced(p, other, model))
+			rc = add_predecessor(b, other, &list, &shifts);
 	}
+	b->match.shifts = mem_printf("[%s]", buf_text(&shifts));
 	/* Even an empty list keeps what the rows have inherited before. */
-	if (rc != 0 || (PQntuples(res) > 0 &&
+	if (rc != 0 || b->match.shifts == NULL || (PQntuples(res) > 0 &&
 	    (b->match.predecessors = mem_strdup(buf_text(&list))) == NULL)) {
 		cli_fail(b->cli, NULL, "out of memory");
 		rc = EXIT_CODE_FAILED;
 	}
 	buf_done(&list);
+	buf_done(&shifts);
 	conf_free(&shipped);
 	PQclear(res);
 	return rc;
-}
-
-int
-model_put_predecessors(const struct batch *b, struct buf *out)
-{
-	return b->match.predecessors == NULL ? 0 :
-	    buf_printf(out, "\"predecessors\":[%s],", b->match.predecessors);
 }
 
 static void
@@ -153,15 +167,30 @@ report_end(const struct batch *b, const PGresult *first, FILE *out)
 		offer_successor(b, r.successor, out);
 }
 
-static void
-report_predecessors(const struct batch *b, FILE *out)
+static int
+count_kept(struct batch *b, const char *const *params, void *arg)
 {
-	char	*text;
+	PGresult	*res = db_query(b->cli, "SELECT payonce.batch_kept($1, "
+			    "$2, $3, $4) AS n", 4, params);
+	long long	*count = arg;
+
+	*count += db_i64(res, 0, "n", 0);
+	PQclear(res);
+	return res != NULL ? 0 : EXIT_CODE_FAILED;
+}
+
+static void
+report_predecessors(struct batch *b, FILE *out)
+{
+	long long	 count = 0;
+	char		*text;
 
 	if (b->match.predecessors == NULL || b->match.predecessors[0] == '\0' ||
-	    (text = mem_printf("the rows that %s has finished are kept; --redo "
-	    "buys one again, and another --out all",
-	    b->match.predecessors)) == NULL)
+	    batch_send_rows(b, count_kept, &count) != 0 ||
+	    (text = mem_printf("%lld row%s from %s; %s", count, count == 1 ?
+	    "" : "s", b->match.predecessors, count > 0 ? "--redo buys one "
+	    "again, and another --out all" : "a row is kept only with the same "
+	    "prompt and settings")) == NULL)
 		return;
 	term_wrap(b->cli, out, "kept    ", "        ", text);
 	mem_free(text);

@@ -6,10 +6,8 @@
 
 #include "cli/batch/batch.h"
 
-/* Sets batch.predecessors, before the rows are quoted. */
+/* Sets match.predecessors and match.shifts. */
 int	model_find_predecessors(struct batch *);
-/* Appends that as a member of a row, if it is set; 0 or PO_ENOMEM. */
-int	model_put_predecessors(const struct batch *, struct buf *out);
 /* Follows the quote; is_quoted: it has any rows. */
 int	model_report(struct batch *, bool is_quoted, FILE *);
 /* At the end: offers the successor if the vendor refuses an ended model. */

@@ -48,8 +48,8 @@ source_take_options(struct batch *b, const char *fields,
 		    { "encoding", b->sheet.encoding }
 	};
 
-	b->match.target = add_option(add_option(SHEET_DIGEST, "kind", b->kind),
-	    "model", b->model);
+	b->match.kind = add_option(SHEET_DIGEST, "kind", b->kind);
+	b->match.target = add_option(b->match.kind, "model", b->model);
 	b->match.options = b->match.target;
 	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
 		b->match.options = add_option(b->match.options, options[i][0],
@@ -93,6 +93,13 @@ int64_t
 source_stored_print(const struct batch *b, uint64_t print)
 {
 	return (int64_t)(print ^ b->match.target);
+}
+
+int64_t
+source_shift(const struct batch *b, const char *model)
+{
+	return source_stored_print(b, add_option(b->match.kind, "model",
+	    model) ^ b->match.salt);
 }
 
 static int64_t

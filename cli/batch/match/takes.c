@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "cli/advice/again.h"
 #include "cli/batch/batch.h"
 #include "cli/batch/terminal/preview.h"
 #include "common/mem.h"
@@ -109,6 +110,20 @@ takes_number(struct batch *b)
 	return db_count(b->cli, "SELECT payonce.number_takes(id) FROM "
 	    "payonce.job WHERE dedupe_key = $1", 1, &key) < 0 ?
 	    EXIT_CODE_FAILED : 0;
+}
+
+int
+takes_refuse_stale(const struct batch *b, const struct slot *s)
+{
+	char	*name = term_clean(s->name);
+
+	cli_fail(b->cli, NULL, "--take: row %s has %s since the last start, "
+	    "so nothing was bought or changed\n  Run it without --take first, "
+	    "and then choose again:", name != NULL ? name : "", s->is_numbered ?
+	    "moved or changed" : "changed");
+	again_print(stderr, &(struct again){ .may_ask = true });
+	mem_free(name);
+	return EXIT_CODE_FAILED;
 }
 
 void

@@ -155,6 +155,8 @@ put_orders(struct reader *r, const char *name)
 	}
 	take = takes_find(b, &r->row, name);
 	is_redone = check_redo(r->check, &r->row, name);
+	b->slots[b->nrows - 1].take = take;
+	b->slots[b->nrows - 1].is_redone = is_redone;
 	b->match.named_rows += take != 0 || is_redone;
 	if (take < 0 || (take > 0 && is_redone))
 		(void)complain(r, "--take and --redo must name the row \"%s\" "
@@ -180,25 +182,6 @@ put_input(const struct batch *b, const char *member, const struct buf *input)
 	    value.at);
 }
 
-/* For the preview, an attachment has its name without the checksum. */
-static char *
-describe_input(const char *input)
-{
-	static const char	 start[] = "\"from\":\"attachment:";
-	char			*copy = mem_strdup(input), *at = copy, *brief;
-
-	while (at != NULL && (at = strstr(at, start)) != NULL) {
-		const size_t	 len = strspn(at += strlen(start),
-				    "0123456789abcdef");
-
-		if (at[len] == '/')
-			memmove(at, at + len + 1, strlen(at + len));
-	}
-	brief = copy != NULL ? term_brief(copy, 400) : NULL;
-	mem_free(copy);
-	return brief;
-}
-
 static bool
 put_row(struct reader *r, const char *name, const struct buf *sent)
 {
@@ -207,28 +190,27 @@ put_row(struct reader *r, const char *name, const struct buf *sent)
 			    b->prompt.text == NULL;
 	const uint64_t	 hash = key_hash(b, jtext_of(&r->keyed));
 	struct slot	*s = &b->slots[b->nrows - 1];
+	struct seen	*seen = key_see(b, name, r->row.line);
 	size_t		*count = NULL;
 
 	buf_reset(&r->quoted);
-	if (text_put_json(&r->quoted, name, strlen(name)) != 0 ||
+	if (seen == NULL ||
+	    text_put_json(&r->quoted, name, strlen(name)) != 0 ||
 	    (!is_named && (count = key_count(b, hash, 0)) == NULL))
 		return complain(r, "out of memory");
 	s->number = count != NULL ? (uint32_t)++*count : 0;
 	s->print = key_fingerprint(hash, is_named ? name : "");
 	s->named_print = b->request.attachments.count == 0 ? s->print :
-	    key_fingerprint(
-	    key_hash_named(b, jtext_of(&r->keyed)), is_named ? name : "");
-	if (buf_left(&r->trimmed) > 0)
-		s->trimmed_print = key_hash(b, jtext_of(&r->trimmed));
-	s->name_hash = r->row.name != NULL ? equal_hash_name(name) : 0;
+	    key_fingerprint(key_hash_named(b, jtext_of(&r->keyed)),
+	    is_named ? name : "");
+	s->name = seen->key;
+	s->is_numbered = r->row.name == NULL || r->row.repeats_name;
 	encoding_check_row(b, &r->row, buf_text(&r->keyed));
 	source_take_row(b, s, r->header, r->source, buf_text(&r->keyed));
-	if (b->terminal.first_input == NULL)
-		b->terminal.first_input = describe_input(buf_text(sent));
 	if (b->nrows == 1 && r->body.at == NULL && b->prompt.text == NULL &&
 	    buf_left(&b->request.template) == 0)
 		propose_note_row(b, &r->row, buf_text(sent));
-	if (signed_put_row(b, buf_text(&r->keyed), is_named ? name : "") != 0)
+	if (match_note_forms(b, s, &r->keyed, &r->trimmed) != 0)
 		return complain(r, "out of memory");
 	put_orders(r, name);
 	(void)fprintf(b->rows, "\"format\":%d,\"line\":%zu,\"name\":%s",

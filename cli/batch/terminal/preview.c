@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "cli/advice/again.h"
 #include "cli/batch/batch.h"
 #include "cli/batch/match/model.h"
 #include "cli/batch/sheet/inputs.h"
@@ -48,10 +49,17 @@ quote_rows(struct batch *b, chunk_fn *take, struct preview *p)
 	return rc;
 }
 
+static int64_t
+count_quoted(const struct preview *p)
+{
+	return p->added.tasks + p->all.tasks + p->raised.tasks;
+}
+
 static int
 quote_chunk(struct batch *b, const char *const *params, void *arg)
 {
 	struct preview	*p = arg;
+	const int64_t	 before = count_quoted(p);
 
 	if (quote_tasks(b->cli, &p->added, QUOTE(NEW_ROWS), 5, params) != 0)
 		return EXIT_CODE_FAILED;
@@ -61,6 +69,8 @@ quote_chunk(struct batch *b, const char *const *params, void *arg)
 		return EXIT_CODE_FAILED;
 	if (p->may_raise && quote_tasks(b->cli, &p->raised,
 	    QUOTE(WAITING " WHERE is_half"), 4, params) != 0)
+		return EXIT_CODE_FAILED;
+	if (count_quoted(p) > before && names_find(b, params) != 0)
 		return EXIT_CODE_FAILED;
 	return former_find(b, params);
 }
@@ -171,14 +181,26 @@ print_storage(const struct batch *b, const struct preview *p, FILE *out)
 	    ",\n        but buys the finished rows again" : "");
 }
 
+static void
+print_signed(const struct batch *b, FILE *out)
+{
+	if (b->match.signed_anew == 0)
+		return;
+	(void)fprintf(out, "note    %zu of these rows were ordered before, "
+	    "and differ only in the signature\n        of a URL. If the files "
+	    "there have not changed, this keeps their results:\n",
+	    b->match.signed_anew);
+	again_print(out, &(struct again){ .option = "--ignore-signatures",
+	    .may_ask = true });
+}
+
 int
 preview_show(struct batch *b, struct preview *p)
 {
 	FILE	*out = b->cli->is_json ? stderr : stdout;
 
-	if (read_earlier(b, p) != 0 || former_read(b) != 0 ||
-	    model_find_predecessors(b) != 0 ||
-	    propose_check(b) != 0 || quote_rows(b, quote_chunk, p) != 0)
+	if (read_earlier(b, p) != 0 || propose_check(b) != 0 ||
+	    quote_rows(b, quote_chunk, p) != 0)
 		return EXIT_CODE_FAILED;
 	if (inputs_admit(b, p->added.tasks) != 0)
 		return EXIT_CODE_FAILED;
@@ -202,17 +224,16 @@ preview_show(struct batch *b, struct preview *p)
 	place_report(b, out);
 	encoding_report(b, out);
 	former_report(b, out);
-	if (b->terminal.first_input != NULL)
-		term_wrap(b->cli, out, "first   ", "        ",
-		    b->terminal.first_input);
+	names_print(b, out);
 	print_storage(b, p, out);
 	print_purchase(b, p, out);
 	if (model_report(b, p->all.tasks > 0, out) != 0)
 		return EXIT_CODE_FAILED;
 	takes_report(b, p, out);
-	if (limit_plan(b, &p->all, out) != 0 || signed_report(b, out) != 0 ||
-	    twins_report(b, out) != 0)
+	if (limit_plan(b, &p->all, out) != 0 || twins_report(b, out) != 0)
 		return EXIT_CODE_FAILED;
+	print_signed(b, out);
+	names_advise(b, out);
 	(void)fflush(out);
 	return 0;
 }

@@ -6,10 +6,14 @@
 
 #include "cli/batch/row.h"
 
+enum { NAMES_SHOWN = 5 };
+
 struct progress;
 
 struct batch_terminal {
-	char			*first_input;
+	char			*first_input;	/* of the rows to be bought */
+	const char		*names[NAMES_SHOWN + 1];	/* of those */
+	size_t			 nnames;
 	char			*bare_input;	/* see propose_note_row() */
 	char			*proposal;	/* a prompt for that row */
 	bool			 is_closed;	/* its result was printed */
@@ -42,6 +46,14 @@ void	propose_after_failure(const struct batch *);
 
 /* follow.c */
 int	follow_batch(struct batch *);
+
+/* names.c */
+
+/* Notes the first rows that will be bought; params are those of batch_add(). */
+int	names_find(struct batch *, const char *const *params);
+void	names_print(const struct batch *, FILE *);
+/* Says if files are renumbered, and suggests --name. */
+void	names_advise(struct batch *, FILE *);
 
 /* twins.c */
 int	twins_report(struct batch *, FILE *);

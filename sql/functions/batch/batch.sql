@@ -164,25 +164,6 @@ RETURN pg_catalog.format('batch %s/%s', p_job, pg_catalog.left(pg_catalog.encode
     pg_catalog.jsonb_build_array(p_identity, p_kind, p_model, p_input)::text),
     'UTF8')), 'hex'), 32));
 
--- The input that a row's key hashes.  A placeholder that was appended to the prompt leaves
--- a blank where its cell is empty, and such a row keeps what it has bought without that.
-CREATE OR REPLACE FUNCTION payonce.batch_keyed(p_job bigint, p_row json, p_kind text,
-    p_model text) RETURNS json
-LANGUAGE plpgsql STABLE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
-AS $$
-DECLARE
-	v_own	json := coalesce(p_row->'keyed', p_row->'input');
-BEGIN
-	IF p_row->'trimmed' IS NULL THEN
-		RETURN v_own;
-	END IF;
-	RETURN coalesce((SELECT i.input FROM (VALUES (1, v_own), (2, p_row->'trimmed')) i(n, input)
-	    WHERE (SELECT true FROM payonce.generation_task t WHERE t.dedupe_key =
-		payonce.batch_key(p_job, concat(p_row->>'identity', p_row->>'salt'), p_kind,
-		    p_model, i.input::jsonb)) ORDER BY i.n LIMIT 1), v_own);
-END $$;
-
 -- The tasks of a row as batch_add() takes it; NULL for each that does not exist.
 -- A former row without an identity is found by its print and number.
 CREATE OR REPLACE FUNCTION payonce.batch_tasks(p_job bigint, p_row json,
@@ -191,10 +172,7 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 DECLARE
-	v_key	text := payonce.batch_key(p_job,
-		    concat(p_row->>'identity', p_row->>'salt'), p_kind,
-		    p_model, payonce.batch_keyed(p_job, p_row, p_kind, p_model)::jsonb);
-	v_ids	bigint[];
+	v_key	text := (payonce.batch_row_key(p_job, p_row, p_kind, p_model)).key;
 BEGIN
 	IF p_row->'identity' IS NULL THEN
 		RETURN ARRAY(SELECT b.task_id FROM payonce.batch_task b
@@ -205,18 +183,12 @@ BEGIN
 		     AND b.job_id + 0 = p_job AND t.dedupe_key IS NOT NULL
 		   ORDER BY b.task_id);
 	END IF;
-	IF p_row->'steps' IS NOT NULL THEN
-		v_ids := ARRAY(SELECT s.task_id FROM payonce.add_steps(p_job,
-		    p_row->'steps', v_key, NULL, true) s);
-	ELSE
-		v_ids := ARRAY[(SELECT t.id FROM payonce.generation_task t
-		    WHERE t.dedupe_key = v_key)];
+	IF p_row->'steps' IS NULL THEN
+		RETURN ARRAY[(SELECT t.id FROM payonce.generation_task t WHERE t.dedupe_key = v_key)];
 	END IF;
-	IF p_row->'any_signature' IS NOT NULL THEN
-		RETURN coalesce(payonce.batch_signed_tasks(p_job,
-		    concat(p_row->>'unsigned', p_row->>'salt')), v_ids);
-	END IF;
-	RETURN v_ids;
+	RETURN coalesce(CASE WHEN p_row->'any_signature' IS NOT NULL
+		THEN payonce.batch_signed_tasks(p_job, concat(p_row->>'unsigned', p_row->>'salt')) END,
+	    ARRAY(SELECT s.task_id FROM payonce.add_steps(p_job, p_row->'steps', v_key, NULL, true) s));
 END $$;
 
 -- The tasks that an earlier release ordered for this row with misread cells, if
@@ -310,7 +282,8 @@ END $$;
 --   trimmed        the same without the prompt's last placeholder, if its cell is empty
 --   salt           of its server (batch_server.sql); it extends the identity
 --   format         for batch_task.row_format
---   source, print, number   for those columns of batch_task
+--   source, print, prints, number, is_numbered   for those columns of batch_task
+--   row_id, holder, drops_choice   from batch_match(); row_id 0 is a new row
 --   skip           the row is kept only if it has started, and is in no vendor batch
 --   redo           who orders it again
 --   take, take_by  the take that is to be its result (take.sql), and who orders it
@@ -321,7 +294,7 @@ END $$;
 --   redo_misread   their tasks are replaced
 --   unsigned       what identifies the row without the signatures of its URLs
 --   any_signature  the tasks with that "unsigned" stand for the row
---   predecessors   see batch_inherited()
+--   predecessors   the ended models whose results it keeps
 -- Returns the tasks that are new, or in a dry run would be.
 CREATE OR REPLACE FUNCTION payonce.batch_add(p_job bigint, p_rows json,
     p_kind text, p_model text, p_customer text, p_is_dry boolean)
@@ -334,6 +307,8 @@ DECLARE
 	r		record;
 	v_line		int;
 	v_key		text;
+	v_is_own	boolean;	-- that key is made of this row's model and input
+	v_is_new	boolean;
 	v_hash		bigint;
 	v_hashes	bigint[] := '{}'::bigint[];	-- of the keys so far
 	v_id		bigint;
@@ -367,20 +342,25 @@ BEGIN
 		input json, steps json, keyed jsonb, format smallint, skip boolean,
 		redo text, retry_failed text, retry text, former json,
 		source bigint[], print bigint, number int, salt text, unsigned text,
-		any_signature boolean, take int, take_by text, take_row bigint, trimmed json,
-		predecessors json)
+		any_signature boolean, take int, take_by text, row_id bigint, trimmed json,
+		predecessors json, holder bigint, drops_choice boolean, prints bigint[],
+		is_numbered boolean)
 	LOOP
 		v_line := r.line;
 		input := r.input;
 		r.unsigned := r.unsigned || coalesce(r.salt, '');
-		IF r.trimmed IS NOT NULL THEN
-			r.keyed := payonce.batch_keyed(p_job, r.whole, p_kind, p_model);
+		v_key := NULL;
+		v_is_own := true;
+		v_is_new := false;
+		IF num_nonnulls(r.holder, r.trimmed, r.any_signature, r.predecessors) > 0 THEN
+			SELECT * INTO v_key, v_is_own
+			  FROM payonce.batch_row_key(p_job, r.whole, p_kind, p_model);
 		END IF;
 		-- The key defines which rows are equal.  If an earlier row has this one,
 		-- as with 0 and -0, the row gets the next number.
 		LOOP
-			v_key := payonce.batch_key(p_job, concat(r.identity, r.salt), p_kind,
-			    p_model, coalesce(r.keyed, input));
+			v_key := coalesce(v_key, payonce.batch_key(p_job, concat(r.identity, r.salt),
+			    p_kind, p_model, coalesce(r.keyed, input)));
 			EXIT WHEN (r.number > 0) IS NOT TRUE OR r.steps IS NOT NULL;
 			v_hash := hashtextextended(v_key, 0);
 			EXIT WHEN v_hash <> ALL (v_hashes) AND (p_is_dry OR NOT EXISTS (
@@ -389,21 +369,22 @@ BEGIN
 			     WHERE t.dedupe_key = v_key AND b.line <> r.line));
 			r.number := r.number + 1;
 			r.identity := '/' || r.number;
+			v_key := NULL;
+			v_is_own := true;
 		END LOOP;
 		v_hashes := array_append(v_hashes, coalesce(v_hash, 0));
 		v_ids := CASE WHEN r.former IS NOT NULL THEN payonce.batch_misread(
 		    p_job, r.whole, p_kind, p_model, p_is_dry) END;
 		v_is_misread := v_ids IS NOT NULL;
-		IF r.any_signature AND NOT v_is_misread THEN
+		IF NOT v_is_misread AND NOT v_is_own THEN
+			v_ids := ARRAY(SELECT t.id FROM payonce.generation_task t WHERE t.dedupe_key = v_key);
+		ELSIF NOT v_is_misread AND r.any_signature AND r.steps IS NOT NULL THEN
 			v_ids := payonce.batch_signed_tasks(p_job, r.unsigned);
-		END IF;
-		IF v_ids IS NULL AND r.predecessors IS NOT NULL THEN
-			v_ids := payonce.batch_inherited(p_job, r.whole, p_kind, p_model);
 		END IF;
 		v_chosen := NULL;
 		IF r.take IS NOT NULL THEN
 			v_plan := payonce.plan_take(p_job, r.name, coalesce(v_ids,
-			    payonce.batch_tasks(p_job, r.whole, p_kind, p_model)), r.take);
+			    payonce.batch_tasks(p_job, r.whole, p_kind, p_model)), r.take, r.row_id);
 			IF v_plan.refusal IS NOT NULL THEN
 				v_refusals := v_refusals || ('--take: ' || v_plan.refusal);
 				EXIT WHEN cardinality(v_refusals) = 10;
@@ -411,7 +392,7 @@ BEGIN
 			END IF;
 			v_chosen := v_plan.chosen;
 			r.take := v_plan.number;
-			r.take_row := v_plan.row_id;
+			r.row_id := v_plan.row_id;
 			r.take_by := CASE WHEN v_plan.is_redo THEN r.take_by END;
 		END IF;
 		IF v_ids IS NOT NULL THEN
@@ -438,7 +419,8 @@ BEGIN
 			END IF;
 			kind := p_kind;
 			model := p_model;
-			IF v_id IS NULL AND r.skip IS NULL THEN
+			v_is_new := v_id IS NULL;
+			IF v_is_new AND r.skip IS NULL THEN
 				v_refusal := NULL;
 				IF input ? v_member THEN
 					SELECT * INTO model, v_refusal
@@ -463,9 +445,9 @@ BEGIN
 			IF NOT p_is_dry AND r.skip IS NULL
 			    AND (v_id IS NULL OR payonce.lacks_input(v_id)) THEN
 				-- An earlier release sent what the key hashes.
-				IF v_id IS NOT NULL AND r.keyed IS NOT NULL
-				    AND payonce.is_lost_input(v_id, r.keyed) THEN
-					r.input := payonce.batch_keyed(p_job, r.whole, p_kind, p_model);
+				IF v_id IS NOT NULL THEN
+					r.input := coalesce((SELECT i FROM unnest(ARRAY[r.whole->'keyed', r.trimmed]) i
+					    WHERE i IS NOT NULL AND payonce.is_lost_input(v_id, i::jsonb) LIMIT 1), r.input);
 				END IF;
 				v_is_plain := v_id IS NULL AND (input ? v_member) IS NOT TRUE
 				    AND jsonb_typeof(input) = 'object'
@@ -490,7 +472,7 @@ BEGIN
 			END IF;
 			v_ids := ARRAY[v_id];
 		END IF;
-		IF v_has_choices AND r.take IS NULL AND r.redo IS NULL THEN
+		IF v_has_choices AND num_nonnulls(r.take, r.redo, r.drops_choice) = 0 THEN
 			v_chosen := payonce.chosen_take(v_ids);
 		END IF;
 		v_model := NULL;
@@ -523,20 +505,26 @@ BEGIN
 		-- A misread task keeps the print of what was sent.
 		IF v_is_misread THEN
 			r.print := NULL;
+			r.prints := NULL;
 			r.number := NULL;
 			UPDATE payonce.batch_task b SET line = r.line
 			 WHERE b.task_id = ANY (v_ids);
 		END IF;
+		IF r.row_id = 0 THEN
+			r.row_id := NULL;
+			r.take := coalesce(r.take, CASE WHEN v_is_new THEN 1 END);
+		END IF;
 		v_chosen_ids := v_ids;
 		IF v_chosen IS NOT NULL THEN
 			v_has_choices := true;
-			v_chosen_ids := (SELECT k.tasks FROM payonce.row_takes(coalesce(r.take_row,
+			v_chosen_ids := (SELECT k.tasks FROM payonce.row_takes(coalesce(
 			    (SELECT max(b.row_id) FROM payonce.batch_task b
-			      WHERE b.task_id = ANY (v_ids)))) k WHERE k.take = v_chosen);
-			v_new := v_new || ARRAY(SELECT jsonb_populate_record(NULL::payonce.batch_task,
-			    jsonb_build_object('task_id', i, 'job_id', p_job, 'name', r.name,
-				'line', r.line))
-			    FROM unnest(v_chosen_ids) i WHERE i <> ALL (v_ids));
+			      WHERE b.task_id = ANY (v_ids)), r.row_id)) k WHERE k.take = v_chosen);
+			v_new := v_new || ARRAY(SELECT jsonb_populate_record(b, jsonb_build_object(
+				'name', r.name, 'is_numbered', r.is_numbered, 'line', r.line, 'is_redo', NULL,
+				'holder_id', (SELECT max(i) FROM unnest(v_ids) i)))
+			    FROM payonce.batch_task b
+			   WHERE b.task_id = ANY (v_chosen_ids) AND b.task_id <> ALL (v_ids));
 		END IF;
 		FOREACH v_id IN ARRAY v_ids LOOP
 			v_new := v_new || (v_id, p_job, r.name,
@@ -544,8 +532,9 @@ BEGIN
 			    r.redo IS NOT NULL, NULL, NULL,
 			    CASE WHEN NOT v_is_misread THEN r.format END,
 			    NULL, r.source, r.print, r.number, r.unsigned,
-			    CASE WHEN r.take IS NOT NULL THEN coalesce(r.take_row, v_ids[1]) END,
-			    r.take, v_chosen)::payonce.batch_task;
+			    coalesce(r.row_id, CASE WHEN r.take IS NOT NULL THEN v_ids[1] END),
+			    r.take, v_chosen, r.is_numbered, NULL, CASE WHEN r.steps IS NULL THEN r.prints END,
+			    v_id)::payonce.batch_task;
 		END LOOP;
 	END LOOP;
 	v_line := NULL;
@@ -563,6 +552,10 @@ BEGIN
 	INSERT INTO payonce.batch_task AS b SELECT * FROM unnest(v_new)
 	ON CONFLICT (task_id) DO UPDATE SET name = EXCLUDED.name,
 	    line = EXCLUDED.line, is_redo = EXCLUDED.is_redo,
+	    is_numbered = EXCLUDED.is_numbered, name_digest = NULL, holder_id = EXCLUDED.holder_id,
+	    prints = coalesce(b.prints, CASE WHEN b.print = EXCLUDED.print THEN EXCLUDED.prints
+		WHEN (SELECT t.step IS NULL FROM payonce.generation_task t WHERE t.id = b.task_id)
+		THEN b.print || EXCLUDED.prints END),
 	    source = coalesce(EXCLUDED.source, b.source),
 	    print = coalesce(EXCLUDED.print, b.print),
 	    number = coalesce(EXCLUDED.number, b.number),

@@ -24,7 +24,7 @@ BEGIN
 		    t.submit_started_at IS NULL AND (t.status = 'CANCELED'
 			OR t.cancel_requested_at IS NOT NULL)
 			AND (t.dedupe_key IS NULL OR b.chosen_take IS NOT NULL) AS is_withdrawn
-		  FROM (SELECT * FROM payonce.batch_task f WHERE f.task_id = p_row
+		  FROM (SELECT * FROM payonce.batch_task f WHERE f.task_id = p_row AND f.row_id = p_row
 			UNION ALL
 			SELECT * FROM payonce.batch_task l
 			 WHERE l.row_id = p_row AND l.row_id <> l.task_id) b
@@ -39,9 +39,9 @@ BEGIN
 	 GROUP BY n.take, n.ids;
 END $$;
 
--- Assigns each new task to its row.  A task that replaces another has that one's row.  A
--- changed request continues the row that had its name, unless that row has moved on to
--- another name, as a numbered row does when one is inserted above it.
+-- Assigns the tasks to their rows that batch_match() has not: steps, and those of earlier
+-- releases.  A task that replaces another has that one's row.  A changed request continues
+-- the row that had its name, unless that row has moved on to another name.
 CREATE OR REPLACE FUNCTION payonce.assign_rows(p_job bigint) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -86,7 +86,8 @@ BEGIN
 	    WHERE b.job_id = p_job AND b.take IS NULL) THEN
 		RETURN;
 	END IF;
-	PERFORM payonce.assign_rows(p_job);
+	PERFORM payonce.assign_rows(p_job) WHERE EXISTS (SELECT FROM payonce.batch_task b
+	    WHERE b.job_id = p_job AND b.row_id IS NULL);
 	LOOP
 		WITH orders AS MATERIALIZED (
 			SELECT DISTINCT ON (b.row_id) b.row_id, array_agg(t.id) AS ids,
@@ -110,14 +111,47 @@ BEGIN
 	END LOOP;
 END $$;
 
+-- After batch_add(), gives each of these holders, with the other takes of its request, to the
+-- row that has taken it; 0 is a new row.  They are numbered after that row's own takes.
+CREATE OR REPLACE FUNCTION payonce.move_takes(p_job bigint, p_moves json) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_nestloop = off
+AS $$
+BEGIN
+	PERFORM payonce.number_takes(p_job) WHERE json_array_length(p_moves) > 0;
+	WITH targets AS MATERIALIZED (
+		SELECT payonce.latest_retry(m.holder) AS holder,
+		    coalesce(nullif(m.row_id, 0), nextval('payonce.generation_task_id_seq')) AS row_id,
+		    (SELECT coalesce(max(k.take), 0) FROM payonce.row_takes(m.row_id) k) AS last_take
+		  FROM json_to_recordset(p_moves) m(holder bigint, row_id bigint)),
+	moved AS MATERIALIZED (
+		SELECT b.task_id, b.row_id AS former_row, b.take AS former_take, t.row_id,
+		    t.last_take + dense_rank() OVER (PARTITION BY t.holder ORDER BY b.take) AS take
+		  FROM payonce.batch_task b JOIN targets t ON t.holder = payonce.latest_retry(b.task_id)
+		 WHERE b.job_id = p_job AND b.row_id <> t.row_id)
+	UPDATE payonce.batch_task u SET row_id = coalesce(m.row_id, u.row_id),
+	    take = coalesce(m.take, u.take), chosen_take = CASE WHEN c.row_id = m.row_id THEN c.take END
+	  FROM payonce.batch_task b LEFT JOIN moved m USING (task_id)
+	  LEFT JOIN moved c ON (c.former_row, c.former_take) = (b.row_id, b.chosen_take)
+	 WHERE json_array_length(p_moves) > 0 AND u.task_id = b.task_id AND u.job_id = p_job
+	   AND b.job_id = p_job AND coalesce(m.task_id, c.task_id) IS NOT NULL;
+	-- A row's other takes follow it to a new name.
+	UPDATE payonce.batch_task b
+	   SET name_digest = payonce.name_digest(p_job, l.name), is_numbered = l.is_numbered
+	  FROM payonce.batch_task l
+	 WHERE b.job_id = p_job AND b.line IS NULL AND l.job_id = p_job AND l.line IS NOT NULL
+	   AND l.row_id = b.row_id AND (payonce.name_digest(p_job, l.name), l.is_numbered)
+		IS DISTINCT FROM (coalesce(b.name_digest, payonce.name_digest(p_job, b.name)), b.is_numbered);
+END $$;
+
 -- What "--take p_name=p_take" means for the row whose holder is p_ids, which has NULL for
 -- each task that is not ordered yet.  It needs number_takes().
 --   number   for the row's tasks that have none
 --   is_redo  the holder is to be replaced by a new order
 --   chosen   the take that is the result instead of the holder
 CREATE OR REPLACE FUNCTION payonce.plan_take(p_job bigint, p_name text, p_ids bigint[],
-    p_take int, OUT row_id bigint, OUT number int, OUT is_redo boolean, OUT chosen int,
-    OUT refusal text)
+    p_take int, p_row bigint DEFAULT NULL, OUT row_id bigint, OUT number int,
+    OUT is_redo boolean, OUT chosen int, OUT refusal text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
@@ -127,7 +161,8 @@ DECLARE
 	v_own		int;
 	v_has_result	boolean;	-- of take p_take; NULL: there is no such take
 BEGIN
-	SELECT max(b.row_id), max(b.take), v_is_ordered AND count(b.take) < cardinality(p_ids)
+	SELECT coalesce(max(b.row_id), p_row), max(b.take),
+	    v_is_ordered AND count(b.take) < cardinality(p_ids)
 	  INTO row_id, v_own, v_is_restored
 	  FROM payonce.batch_task b WHERE b.task_id = ANY (p_ids);
 	IF row_id IS NULL THEN
@@ -212,19 +247,21 @@ DECLARE
 	v_current	int;
 	v_live		bigint[];
 	v_holder	bigint[];
+	v_holder_id	bigint;
 	v_bases		jsonb := '{}'::jsonb;	-- quote_basis() by kind and model
 	v_basis		text;
 	t		payonce.generation_task;
 	r		record;
 BEGIN
 	FOREACH line IN ARRAY p_lines LOOP
-		SELECT min(b.name), max(b.row_id), max(b.take), array_agg(b.task_id)
-		  INTO name, v_row, v_current, v_live FROM payonce.batch_task b
+		SELECT min(b.name), max(b.row_id), max(b.take), array_agg(b.task_id), max(b.holder_id)
+		  INTO name, v_row, v_current, v_live, v_holder_id FROM payonce.batch_task b
 		 WHERE b.job_id = p_job AND b.line = batch_takes.line;
 		SELECT array_agg(b.task_id) INTO v_holder FROM payonce.batch_task b
 		 WHERE (b.task_id = v_row OR b.row_id = v_row AND b.row_id <> b.task_id)
 		   AND b.chosen_take + 0 = v_current
-		 GROUP BY b.take ORDER BY b.take DESC LIMIT 1;
+		 GROUP BY b.take HAVING bool_or(b.task_id = v_holder_id) IS NOT FALSE
+		 ORDER BY b.take DESC LIMIT 1;
 		v_holder := coalesce(v_holder, v_live);
 		next_take := (SELECT max(k.take) + 1 FROM payonce.row_takes(v_row) k
 		    WHERE NOT EXISTS (SELECT FROM payonce.generation_task g

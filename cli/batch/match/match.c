@@ -1,0 +1,202 @@
+/*
+ * match.c - asks payonce.batch_match() which earlier row and result each row
+ * continues, and passes that on to payonce.batch_add().
+ *
+ * sql/functions/batch/match.sql has the rules.
+ */
+#include <string.h>
+
+#include "cli/batch/match/model.h"
+#include "common/err.h"
+#include "common/process/exitcodes.h"
+#include "common/signed_url.h"
+#include "common/text.h"
+
+/* The counter is apart from those of rows.c and former.c; see key_count(). */
+enum { UNSIGNED_COUNTER = -1, LIST_BYTES_MAX = 1000 << 20 };
+
+/* An unsigned print is inverted, so that no URL without a signature has it. */
+int
+match_note_forms(struct batch *b, struct slot *s, const struct buf *keyed,
+    const struct buf *trimmed)
+{
+	struct buf	 bare;
+	size_t		*count;
+	int		 rc = 1;
+
+	if (buf_left(trimmed) > 0)
+		s->trimmed_print = key_hash(b, jtext_of(trimmed));
+	for (int i = 0; rc > 0 && i <= (buf_left(trimmed) > 0); i++) {
+		buf_init(&bare, 2 * INPUT_BYTES_MAX);
+		rc = signed_url_strip(buf_text(i == 0 ? keyed : trimmed),
+		    &bare);
+		if (rc > 0)
+			s->bare_prints[i] = ~key_fingerprint(key_hash(b,
+			    jtext_of(&bare)), s->number == 0 ? s->name : "");
+		buf_done(&bare);
+	}
+	if (rc < 0 || s->bare_prints[0] == 0)
+		return rc;
+	if ((count = key_count(b, s->bare_prints[0], UNSIGNED_COUNTER)) == NULL)
+		return PO_ENOMEM;
+	(void)fprintf(b->rows, "\"unsigned\":\"%lld/%zu\",",
+	    (long long)source_stored_print(b, ~s->bare_prints[0]), ++*count);
+	b->match.has_signed_urls = true;
+	return 0;
+}
+
+/* A member that is 0 is left out.  SQL reads 1 as true. */
+static bool
+put(struct buf *out, const char *member, int64_t value)
+{
+	return value == 0 ||
+	    buf_printf(out, "\"%s\":%lld,", member, (long long)value) == 0;
+}
+
+/* The most general form comes last. */
+static bool
+put_prints(const struct batch *b, const struct slot *s, bool has_bare,
+    struct buf *out)
+{
+	const uint64_t	 prints[] = { s->print, s->trimmed_print,
+			    s->bare_prints[0], s->bare_prints[1] };
+
+	if (prints[1] == 0 && prints[2] == 0)
+		return true;
+	for (int i = 0; i < (has_bare ? 4 : 2); i++)
+		if (prints[i] != 0 && buf_printf(out, "%s%lld", i == 0 ?
+		    "\"prints\":[" : ",",
+		    (long long)source_stored_print(b, prints[i])) != 0)
+			return false;
+	return buf_puts(out, "],") == 0;
+}
+
+static PGresult *
+query(struct batch *b, bool ignores_signatures)
+{
+	PGresult	*res = NULL;
+	struct buf	 list;
+	bool		 is_ok = true;
+
+	buf_init(&list, LIST_BYTES_MAX);
+	for (size_t i = 0; is_ok && i < b->nrows; i++) {
+		const struct slot	*s = &b->slots[i];
+
+		is_ok = buf_puts(&list, i == 0 ? "[{" : "},{") == 0 &&
+		    put(&list, "line", s->line) &&
+		    put(&list, "is_numbered", s->is_numbered) &&
+		    put(&list, "is_redone", s->is_redone) &&
+		    put(&list, "take", former_differs(b, i) ? 0 : s->take) &&
+		    put(&list, "print", source_stored_print(b, s->print)) &&
+		    put(&list, "trimmed", s->trimmed_print == 0 ? 0 :
+		    source_stored_print(b, s->trimmed_print)) &&
+		    put_prints(b, s, ignores_signatures, &list) &&
+		    buf_puts(&list, "\"name\":") == 0 &&
+		    text_put_json(&list, s->name, strlen(s->name)) == 0;
+	}
+	if (is_ok && buf_puts(&list, "}]") == 0)
+		res = db_query(b->cli, "SELECT * FROM payonce.batch_match($1, "
+		    "$2, $3, $4)", 4, (const char *[]){ b->job.id,
+		    buf_text(&list), b->match.shifts,
+		    ignores_signatures ? "true" : "false" });
+	else
+		cli_fail(b->cli, NULL, "out of memory");
+	buf_done(&list);
+	return res;
+}
+
+/* Each step has a key of its own, and former.c numbers misread sheets. */
+static bool
+goes_by_keys(const struct batch *b)
+{
+	return b->request.has_steps || b->match.former != NULL;
+}
+
+static int
+take_match(struct batch *b, struct slot *s, const PGresult *res, int i)
+{
+	s->row_id = db_i64(res, i, "row_id", 0);
+	s->holder = db_i64(res, i, "holder", 0);
+	s->drops_choice = db_bool(res, i, "drops_choice");
+	s->is_taken = db_bool(res, i, "is_taken") && !goes_by_keys(b);
+	if (s->number > 0 && !goes_by_keys(b))
+		s->number = (uint32_t)db_i64(res, i, "number", s->number);
+	b->match.moved += db_bool(res, i, "has_moved");
+	return db_bool(res, i, "is_stale") ? takes_refuse_stale(b, s) : 0;
+}
+
+static int
+count_signed_anew(struct batch *b, struct slot *s, const PGresult *res, int i)
+{
+	b->match.signed_anew += s->holder == 0 && (b->limit == 0 ||
+	    s - b->slots < b->limit) && db_text(res, i, "holder") != NULL;
+	return 0;
+}
+
+static int
+visit(struct batch *b, bool ignores_signatures,
+    int (*take)(struct batch *, struct slot *, const PGresult *, int))
+{
+	PGresult	*res = query(b, ignores_signatures);
+	struct slot	*s;
+	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
+
+	for (int i = 0; rc == 0 && i < PQntuples(res); i++)
+		if ((s = rows_find(b, db_i64(res, i, "line", 0))) != NULL)
+			rc = take(b, s, res, i);
+	PQclear(res);
+	return rc;
+}
+
+int
+match_rows(struct batch *b)
+{
+	if (b->job.id[0] == '\0')
+		return 0;
+	if (takes_number(b) != 0 || former_read(b) != 0 ||
+	    model_find_predecessors(b) != 0 ||
+	    visit(b, b->match.ignores_signatures, take_match) != 0)
+		return EXIT_CODE_FAILED;
+	return b->match.has_signed_urls && !b->match.ignores_signatures ?
+	    visit(b, true, count_signed_anew) : 0;
+}
+
+int
+match_put(const struct batch *b, size_t row, struct buf *out)
+{
+	const struct slot	*s = &b->slots[row];
+
+	return put(out, "is_numbered", s->is_numbered) &&
+	    put_prints(b, s, true, out) &&
+	    buf_printf(out, "\"row_id\":%lld,", (long long)s->row_id) == 0 &&
+	    (goes_by_keys(b) ? put(out, "any_signature",
+	    b->match.ignores_signatures && s->bare_prints[0] != 0) :
+	    put(out, "holder", s->holder) &&
+	    put(out, "drops_choice", s->drops_choice)) &&
+	    (b->match.predecessors == NULL || buf_printf(out,
+	    "\"predecessors\":[%s],", b->match.predecessors) == 0) ? 0 :
+	    PO_ENOMEM;
+}
+
+int
+match_commit(struct batch *b)
+{
+	struct buf	 list;
+	int		 rc;
+
+	buf_init(&list, LIST_BYTES_MAX);
+	rc = buf_putc(&list, '[');
+	for (size_t i = 0; rc == 0 && i < b->nrows; i++)
+		if (b->slots[i].is_taken)
+			rc = buf_printf(&list, "%s{\"holder\":%lld,\"row_id\":"
+			    "%lld}", buf_left(&list) > 1 ? "," : "",
+			    (long long)b->slots[i].holder,
+			    (long long)b->slots[i].row_id);
+	if (rc != 0 || buf_putc(&list, ']') != 0)
+		rc = output_fail(b);
+	else if (db_count(b->cli, "SELECT payonce.move_takes($1, $2)", 2,
+	    (const char *[]){ b->job.id, buf_text(&list) }) < 0)
+		rc = EXIT_CODE_FAILED;
+	buf_done(&list);
+	return rc;
+}
