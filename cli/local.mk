@@ -26,6 +26,8 @@ libcli_a_SOURCES = \
 	cli/batch/folder/answers.c \
 	cli/batch/folder/collect.c \
 	cli/batch/folder/contents.c \
+	cli/batch/folder/contents.h \
+	cli/batch/folder/edits.c \
 	cli/batch/folder/export.c \
 	cli/batch/folder/folder.h \
 	cli/batch/folder/kept.c \

@@ -290,7 +290,7 @@ enqueue(struct batch *b, bool is_detached)
 	(void)fprintf(b->cli->is_json ? stderr :
 	    stdout, "job     %s\n", b->job.id);
 	report_replaced(b, b->cli->is_json ? stderr : stdout);
-	return output_mark(b);
+	return output_mark(b) != 0 ? EXIT_CODE_FAILED : place_confirm(b);
 }
 
 static int
@@ -532,7 +532,10 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	buf_init(&b.request.rules, INPUT_BYTES_MAX);
 	buf_init(&b.prompt.schema, INPUT_BYTES_MAX);
 	buf_init(&b.prompt.closed, INPUT_BYTES_MAX);
+	buf_init(&b.folder.moves, SIZE_MAX / 4);
 	rc = run(&b, &o, is_real);
+	output_print_moves(&b);
+	buf_done(&b.folder.moves);
 	closing_abandon(&b);
 	db_close(cli);
 	instance_leave(&o.real);

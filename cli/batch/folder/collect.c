@@ -34,7 +34,6 @@ struct collector {
 	struct output	 output;
 	struct answers	 answers;
 	struct kept	*kept;
-	struct contents	*contents;
 	FILE		*spool;
 	off_t		 spooled;
 	struct buf	 lines[LISTINGS];
@@ -87,9 +86,13 @@ collect_open(struct batch *b, struct collector **ret)
 	(void)flock(c->output.dir, LOCK_EX);
 	rc = kept_open(&c->output, &c->kept);
 	if (rc == 0 && (!contents_open(&c->output, kept_hash(b, "", 0),
-	    &c->contents) || !kept_list_files(c->kept, c->contents)))
+	    &c->output.contents) || !kept_list_files(c->kept,
+	    c->output.contents)))
 		rc = output_fail(b);
+	if (rc == 0)
+		rc = edits_follow_rows(&c->output);
 	(void)flock(c->output.dir, LOCK_UN);
+	output_print_moves(b);
 	if (rc != 0)
 		return rc;
 	return answers_init(&c->answers, b) != 0 ||
@@ -106,7 +109,7 @@ collect_close(struct collector *c)
 	buf_done(&c->array);
 	answers_done(&c->answers);
 	kept_close(c->kept);
-	contents_close(c->contents);
+	contents_close(c->output.contents);
 	output_close(&c->output);
 	if (c->spool != NULL)
 		(void)fclose(c->spool);
@@ -206,14 +209,15 @@ find_kept(struct collector *c, const PGresult *res, int i, char **ret_line)
 	const char	*name = db_text(res, i, "name");
 	const int64_t	 task = db_i64(res, i, "task", 0);
 	const size_t	 len = strlen(b->folder.purged_names);
-	const int	 restored = contents_restore(c->contents, task, name);
+	const int	 restored = contents_restore(c->output.contents, task,
+			    name);
 
 	if (restored < 0)
 		return output_fail(b);
 	if (kept_find(c->kept, task, ret_line) != 0)
 		return EXIT_CODE_FAILED;
 	if (restored > 0 || (*ret_line != NULL &&
-	    !contents_has_media(c->contents, task)))
+	    !contents_has_media(c->output.contents, task)))
 		c->output.is_purged = false;
 	else if (len + strlen(name) + 1 < sizeof(b->folder.purged_names))
 		(void)snprintf(b->folder.purged_names + len,
@@ -245,11 +249,11 @@ take_row(struct collector *c, const PGresult *res, int i)
 	/* The line may be another file's by now; collect_finish() says so. */
 	if (s == NULL || s->digest != db_i64(res, i, "digest", 0))
 		return 0;
-	if (output_save_row(&c->output, db_text(res, i, "name"),
-	    db_text(res, i, "files")) != 0)
+	if (output_save_row(&c->output, db_i64(res, i, "task", 0),
+	    db_text(res, i, "name"), db_text(res, i, "files")) != 0)
 		return EXIT_CODE_FAILED;
 	if (!c->output.is_purged && error[0] == '\0' &&
-	    !contents_note(c->contents, db_i64(res, i, "task", 0)))
+	    !contents_note(c->output.contents, db_i64(res, i, "task", 0)))
 		return output_fail(b);
 	if (c->output.is_purged && find_kept(c, res, i, &kept) != 0) {
 		free(kept);
@@ -473,7 +477,7 @@ show_take(struct collector *c, struct page *page, const PGresult *res, int i)
 	struct buf		*files = &c->lines[FILE_NAMES];
 
 	if (!db_bool(res, i, "is_current")) {
-		if (!replaced_save_take(&c->output, c->contents, res, i))
+		if (!replaced_save_take(&c->output, c->output.contents, res, i))
 			return false;
 		files = &c->output.files;
 	} else if (read_line(c, s, FILE_NAMES))
@@ -511,7 +515,7 @@ write_takes(struct collector *c)
 	struct page	*page;
 	int		 rc = 0;
 
-	contents_set_aside_former(c->contents);
+	contents_set_aside_former(c->output.contents);
 	if (page_begin(&c->output, &page) != 0)
 		return EXIT_CODE_FAILED;
 	for (size_t i = 0; rc == 0 && i < b->nrows; i++) {
@@ -522,7 +526,7 @@ write_takes(struct collector *c)
 	}
 	if (page_end(page, rc == 0) != 0)
 		return EXIT_CODE_FAILED;
-	return replaced_remove_copies(&c->output, c->contents) ? 0 :
+	return replaced_remove_copies(&c->output, c->output.contents) ? 0 :
 	    output_fail(b);
 }
 

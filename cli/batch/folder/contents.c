@@ -1,14 +1,15 @@
 /*
- * contents.c - finds the files of a purged row by their content.
+ * contents.c - the index of a directory's files, which finds them by content.
  *
  * After a purge the output directory has the only copy of a file, and its name
  * may be a row's number, which changes when a row is inserted.  So an index has
  * a line with the digests and names of each task's files:
  *
- *	BATCH TASK DIGESTname.png|DIGESTname~2.png/
+ *	BATCH TASK DIGESTname.png|DIGESTname~2.png/PLACEMENT
  *
  * A task's last line counts.  One that ends with "?/" was taken from the
  * results.csv of an earlier release, and is replaced if the task has its files.
+ * A negated task has the files as they were edited, once they are in replaced/.
  */
 #include <sys/stat.h>
 
@@ -21,22 +22,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/batch/batch.h"
+#include "cli/batch/folder/contents.h"
 #include "cli/batch/folder/tree.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
-#include "common/sha256.h"
 
 #define INDEX		".files.index"
 
-enum { DIGEST_LEN = SHA256_TEXT - 1, PLACE_MAX = 2 * NAME_MAX, GAPS_MAX = 100 };
-
-struct record {
-	int64_t	 task;
-	bool	 is_inherited;
-	char	 files[];
-};
+enum { GAPS_MAX = 100 };
 
 /* A file that was in the directory when it was searched. */
 struct found {
@@ -51,8 +45,9 @@ struct contents {
 	int64_t		 batch;
 	int		 fd;		/* of the index, once it is written */
 	bool		 had_index, is_searched;
+	bool		 has_last_line;	/* it is this batch's */
 	void		*records;	/* tsearch(3), by task */
-	void		*names;		/* of all lines, not only the last */
+	void		*names, *digests;		/* of all lines */
 	void		*by_digest, *by_path;	/* both own a struct found */
 };
 
@@ -87,13 +82,14 @@ find(const void *key, void *const *tree, comparison_fn_t compare)
 
 static bool
 set_record(struct contents *c, int64_t task, const char *files, size_t len,
-    bool is_inherited)
+    bool is_inherited, enum placement placement)
 {
 	struct record	*e = mem_alloc(sizeof(*e) + len + 1), **node;
 
 	if (e == NULL)
 		return false;
 	e->task = task;
+	e->placement = placement;
 	e->is_inherited = is_inherited;
 	memcpy(e->files, files, len);
 	if ((node = tsearch(e, &c->records, compare_tasks)) == NULL) {
@@ -106,9 +102,30 @@ set_record(struct contents *c, int64_t task, const char *files, size_t len,
 	return true;
 }
 
-/* Reads the next file of a record; NULL at its end. */
-static const char *
-next_file(const char **at, char ret_name[NAME_MAX + 1])
+const struct record *
+contents_find(const struct contents *c, int64_t task)
+{
+	return find(&task, &c->records, compare_tasks);
+}
+
+void
+contents_walk(const struct contents *c, void (*visit)(const void *, void *),
+    void *arg)
+{
+	tree_walk(c->records, visit, arg);
+}
+
+const char *
+contents_suffix(const char *name)
+{
+	const char	*suffix = strchr(name, '~');
+
+	return suffix != NULL || (suffix = strrchr(name, '.')) != NULL ?
+	    suffix : "";
+}
+
+const char *
+contents_next_file(const char **at, char ret_name[NAME_MAX + 1])
 {
 	const char	*digest = *at;
 	const size_t	 len = strcspn(digest, "|");
@@ -128,36 +145,65 @@ compare_names(const void *a, const void *b)
 }
 
 static bool
-note_names(struct contents *c, int64_t task)
+add_text(void **tree, const char *text, int len)
 {
-	const struct record	*e = find(&task, &c->records, compare_tasks);
-	const char		*at = e != NULL ? e->files : "";
-	char			 name[NAME_MAX + 1], *copy;
+	char	*copy = mem_printf("%.*s", len, text);
+	char	**node = copy != NULL ? tsearch(copy, tree, compare_names) :
+		    NULL;
 
-	while (next_file(&at, name) != NULL)
-		if (find(name, &c->names, compare_names) == NULL &&
-		    ((copy = mem_strdup(name)) == NULL ||
-		    tsearch(copy, &c->names, compare_names) == NULL)) {
-			mem_free(copy);
+	if (node == NULL || *node != copy)
+		mem_free(copy);
+	return node != NULL;
+}
+
+static bool
+note_files(struct contents *c, const char *at, bool has_names)
+{
+	char		 name[NAME_MAX + 1];
+	const char	*digest;
+
+	while ((digest = contents_next_file(&at, name)) != NULL)
+		if (!add_text(&c->digests, digest, DIGEST_LEN) ||
+		    (has_names && !add_text(&c->names, name, NAME_MAX)))
 			return false;
-		}
 	return true;
 }
 
-/* An interrupted write leaves a line without its slash. */
+static void
+forget_placement(const void *item, void *arg)
+{
+	const struct contents	*c = arg;
+	struct record		*e = find(item, &c->records, compare_tasks);
+
+	if (e != NULL && e->placement == PLACEMENT_CURRENT)
+		e->placement = PLACEMENT_FORMER;
+}
+
+/*
+ * An interrupted write leaves a line without its slash.  Another batch in this
+ * directory may have replaced any file.
+ */
 static bool
 load_line(struct contents *c, char *line)
 {
-	const char	*batch = strsep(&line, " "), *task = strsep(&line, " ");
-	const char	*end = line != NULL ? strchr(line, '/') : NULL;
-	int64_t		 numbers[2];
+	const char	*key = strsep(&line, " "), *number = strsep(&line, " ");
+	char		*end = line != NULL ? strchr(line, '/') : NULL;
+	int64_t		 batch, task;
+	bool		 is_inherited;
 
-	return end == NULL || end == line ||
-	    num_parse_i64(batch, 0, INT64_MAX, &numbers[0]) != 0 ||
-	    num_parse_i64(task, 1, INT64_MAX, &numbers[1]) != 0 ||
-	    numbers[0] != c->batch || (set_record(c, numbers[1], line,
-	    (size_t)(end - line) - (end[-1] == '?'), end[-1] == '?') &&
-	    note_names(c, numbers[1]));
+	if (end == NULL || end == line ||
+	    num_parse_i64(key, 0, INT64_MAX, &batch) != 0 ||
+	    num_parse_i64(number, -INT64_MAX, INT64_MAX, &task) != 0)
+		return true;
+	is_inherited = end[-1] == '?';
+	*(is_inherited ? end - 1 : end) = '\0';
+	if (batch != c->batch && c->has_last_line)
+		tree_walk(c->records, forget_placement, c);
+	c->has_last_line = batch == c->batch;
+	return (task < 0 || note_files(c, line, c->has_last_line)) &&
+	    (!c->has_last_line || set_record(c, task, line, strlen(line),
+	    is_inherited, strchr("+>-", end[1]) != NULL ?
+	    (enum placement)end[1] : PLACEMENT_UNKNOWN));
 }
 
 bool
@@ -181,16 +227,22 @@ contents_open(struct output *o, int64_t batch, struct contents **ret)
 	return fclose(file) == 0 && is_ok;
 }
 
+bool
+contents_sync(const struct contents *c)
+{
+	return c->fd == -1 || fsync(c->fd) == 0;
+}
+
 void
 contents_close(struct contents *c)
 {
 	if (c == NULL)
 		return;
-	if (c->fd != -1)
-		(void)fsync(c->fd);
+	(void)contents_sync(c);
 	fd_close(&c->fd);
 	tdestroy(c->records, mem_free);
 	tdestroy(c->names, mem_free);
+	tdestroy(c->digests, mem_free);
 	tdestroy(c->by_digest, mem_free);
 	tdestroy(c->by_path, mem_free);
 	mem_free(c);
@@ -199,11 +251,11 @@ contents_close(struct contents *c)
 bool
 contents_has_media(const struct contents *c, int64_t task)
 {
-	const struct record	*e = find(&task, &c->records, compare_tasks);
+	const struct record	*e = contents_find(c, task);
 	const char		*at = e != NULL ? e->files : "";
 	char			 name[NAME_MAX + 1];
 
-	while (next_file(&at, name) != NULL)
+	while (contents_next_file(&at, name) != NULL)
 		if (fnmatch("*.txt", name, 0) != 0)
 			return true;
 	return false;
@@ -218,24 +270,19 @@ contents_had_index(const struct contents *c)
 bool
 contents_has_record(const struct contents *c, int64_t task)
 {
-	return find(&task, &c->records, compare_tasks) != NULL;
-}
-
-static void
-find_digest(const void *item, void *arg)
-{
-	const struct record	*e = item;
-	const char		**digest = arg;
-
-	if (*digest != NULL && strstr(e->files, *digest) != NULL)
-		*digest = NULL;
+	return contents_find(c, task) != NULL;
 }
 
 bool
 contents_has_digest(const struct contents *c, const char *digest)
 {
-	tree_walk(c->records, find_digest, &digest);
-	return digest == NULL;
+	return find(digest, &c->digests, compare_names) != NULL;
+}
+
+bool
+contents_has_name(const struct contents *c, const char *name)
+{
+	return find(name, &c->names, compare_names) != NULL;
 }
 
 static void
@@ -259,7 +306,7 @@ has_names(const struct record *e, const char *names)
 	const char	*at = e->files;
 	char		 name[NAME_MAX + 1];
 
-	while (next_file(&at, name) != NULL) {
+	while (contents_next_file(&at, name) != NULL) {
 		if (strcspn(names, "|") != strlen(name) ||
 		    strncmp(names, name, strlen(name)) != 0)
 			return false;
@@ -269,11 +316,11 @@ has_names(const struct record *e, const char *names)
 }
 
 static bool
-append(struct contents *c, int64_t task, const struct buf *files,
-    bool is_inherited)
+append(struct contents *c, int64_t task, const char *files, bool is_inherited,
+    enum placement placement)
 {
-	char	*line = mem_printf("\n%lld %lld %s%s/", (long long)c->batch,
-		    (long long)task, buf_text(files), is_inherited ? "?" : "");
+	char	*line = mem_printf("\n%lld %lld %s%s/%c", (long long)c->batch,
+		    (long long)task, files, is_inherited ? "?" : "", placement);
 	bool	 is_ok;
 
 	if (c->fd == -1)
@@ -281,9 +328,17 @@ append(struct contents *c, int64_t task, const struct buf *files,
 		    O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0666);
 	is_ok = line != NULL && c->fd != -1 &&
 	    fd_write_all(c->fd, line, strlen(line)) == 0 &&
-	    set_record(c, task, buf_text(files), buf_left(files), is_inherited);
+	    (task < 0 || note_files(c, files, is_inherited)) &&
+	    set_record(c, task, files, strlen(files), is_inherited, placement);
 	mem_free(line);
 	return is_ok;
+}
+
+bool
+contents_put(struct contents *c, int64_t task, const char *files,
+    enum placement placement)
+{
+	return append(c, task, files, false, placement);
 }
 
 /* A file that is missing gets a digest that no file has. */
@@ -305,26 +360,49 @@ add_record(struct contents *c, int64_t task, const char *names,
 		is_ok = buf_printf(&files, "%s%.*s%s", buf_left(&files) > 0 ?
 		    "|" : "", DIGEST_LEN, digest, output_base_name(name)) == 0;
 	}
-	is_ok = is_ok && append(c, task, &files, is_inherited);
+	is_ok = is_ok && append(c, task, buf_text(&files), is_inherited,
+	    is_inherited || c->output->prefix[0] != '\0' ? PLACEMENT_FORMER :
+	    PLACEMENT_CURRENT);
 	buf_done(&files);
 	return is_ok;
+}
+
+/* If a start of 0.8 was killed, its results.csv is older than its files. */
+static bool
+is_displaced(const struct contents *c, const struct record *e)
+{
+	const char	*at = e->files, *digest;
+	char		 name[NAME_MAX + 1], present[SHA256_TEXT];
+
+	while ((digest = contents_next_file(&at, name)) != NULL)
+		if (output_digest(c->output, name, present) &&
+		    compare_digests(present, digest) != 0 &&
+		    contents_has_digest(c, present))
+			return true;
+	return false;
 }
 
 bool
 contents_inherit(struct contents *c, int64_t task, const char *names)
 {
-	return contents_has_record(c, task) || (add_record(c, task, names,
-	    true) && note_names(c, task));
+	const struct record	*e = contents_find(c, task);
+
+	if (e == NULL)
+		return add_record(c, task, names, true);
+	return e->is_inherited || e->placement != PLACEMENT_UNKNOWN ||
+	    contents_put(c, task, e->files, has_names(e, names) &&
+	    !is_displaced(c, e) ? PLACEMENT_CURRENT : PLACEMENT_FORMER);
 }
 
 bool
 contents_note(struct contents *c, int64_t task)
 {
-	const struct record	*e = find(&task, &c->records, compare_tasks);
+	const struct record	*e = contents_find(c, task);
 	const char		*names = buf_text(&c->output->files);
 
 	return *names == '\0' || (e != NULL && !e->is_inherited &&
-	    (c->output->prefix[0] != '\0' || has_names(e, names))) ||
+	    (c->output->prefix[0] != '\0' ||
+	    (e->placement == PLACEMENT_CURRENT && has_names(e, names)))) ||
 	    add_record(c, task, names, false);
 }
 
@@ -379,7 +457,7 @@ mark_indexed(const void *item, void *arg)
 	char		 name[NAME_MAX + 1];
 	struct found	*f;
 
-	while ((digest = next_file(&at, name)) != NULL)
+	while ((digest = contents_next_file(&at, name)) != NULL)
 		if ((f = find(digest, &c->by_digest, compare_digests)) != NULL)
 			f->is_indexed = true;
 }
@@ -417,14 +495,18 @@ follow(const struct contents *c, struct found *f)
 	}
 }
 
-/* Under its last name, a file that is no task's has been edited by the user. */
+/* Without a placement, a file that is no task's is taken for an edited one. */
 static struct found *
-locate(struct contents *c, const char *digest, const char *old_name)
+locate(struct contents *c, const struct record *e, const char *digest,
+    const char *old_name)
 {
 	struct found	*f = find(digest, &c->by_digest, compare_digests), key;
 
 	if (f != NULL)
 		return follow(c, f) ? f : NULL;
+	if (!e->is_inherited && (e->placement != PLACEMENT_UNKNOWN ||
+	    c->output->prefix[0] != '\0'))
+		return NULL;
 	(void)strlcpy(key.path, old_name, sizeof(key.path));
 	if ((f = find(&key, &c->by_path, compare_paths)) != NULL)
 		f = find(f->digest, &c->by_digest, compare_digests);
@@ -433,53 +515,61 @@ locate(struct contents *c, const char *digest, const char *old_name)
 
 /* 1 if the file has that name now, 0 if it is missing, or -1 with errno. */
 static int
-restore_file(struct contents *c, const char *digest, const char *old_name,
-    const char *name)
+restore_file(struct contents *c, const struct record *e, const char *digest,
+    const char *old_name, const char *name)
 {
 	struct output	*o = c->output;
 	char		 present[SHA256_TEXT];
 	struct found	*f;
 	struct stat	 st;
 
-	if (output_digest(o, name, present) &&
-	    compare_digests(present, digest) == 0)
+	if ((output_digest(o, name, present) &&
+	    compare_digests(present, digest) == 0) ||
+	    edits_has_changed(o, e->task, name))
 		return output_adopt(o, name, name, false) ? 1 : -1;
 	if (!search(c))
 		return -1;
-	if ((f = locate(c, digest, old_name)) == NULL)
+	if ((f = locate(c, e, digest, old_name)) == NULL)
 		return 0;
-	/* A file that the user has renamed stays where it is. */
+	/* A file that the user has renamed, or was told of, stays where it is. */
 	if (!output_adopt(o, f->path, name, strcmp(f->path, old_name) == 0 ||
-	    strchr(f->path, '/') != NULL) || fstatat(o->dir, name, &st, 0) != 0)
+	    fnmatch(REPLACED "[0-9]*", f->path, 0) == 0) ||
+	    fstatat(o->dir, name, &st, 0) != 0)
 		return -1;
 	(void)strlcpy(f->path, name, sizeof(f->path));
 	f->inode = st.st_ino;
 	return 1;
 }
 
+static int
+restore_files(struct contents *c, const struct record *e, const char *row)
+{
+	const char	*at = e->files, *digest;
+	char		 old_name[NAME_MAX + 1], name[PLACE_MAX];
+	int		 rc = 1, one;
+
+	buf_reset(&c->output->files);
+	while (rc >= 0 &&
+	    (digest = contents_next_file(&at, old_name)) != NULL) {
+		(void)snprintf(name, sizeof(name), "%s%s%s", c->output->prefix,
+		    basename(row), contents_suffix(old_name));
+		if ((one = restore_file(c, e, digest, old_name, name)) < rc)
+			rc = one;
+	}
+	return rc;
+}
+
 int
 contents_restore(struct contents *c, int64_t task, const char *row)
 {
-	const struct record	*e = find(&task, &c->records, compare_tasks);
-	const char		*at, *digest, *suffix;
-	char			 old_name[NAME_MAX + 1], name[PLACE_MAX];
-	int			 rc = 1;
+	const struct record	*e = contents_find(c, task);
+	int			 rc;
 
 	if (e == NULL)
 		return 0;
-	at = e->files;
-	buf_reset(&c->output->files);
-	while (rc >= 0 && (digest = next_file(&at, old_name)) != NULL) {
-		int	 one;
-
-		if ((suffix = strchr(old_name, '~')) == NULL &&
-		    (suffix = strrchr(old_name, '.')) == NULL)
-			suffix = "";
-		(void)snprintf(name, sizeof(name), "%s%s%s", c->output->prefix,
-		    basename(row), suffix);
-		if ((one = restore_file(c, digest, old_name, name)) < rc)
-			rc = one;
-	}
+	if ((rc = restore_files(c, e, row)) == 0 &&
+	    (e = contents_find(c, -task)) != NULL)
+		rc = restore_files(c, e, row);
 	if (rc < 0 || !output_own_name(c->output, row))
 		return -1;
 	return rc == 1 && !contents_note(c, task) ? -1 : rc;

@@ -21,7 +21,8 @@ struct batch_folder {
 	size_t			 purged;		/* rows with no copy */
 	char			 purged_names[200];	/* the first of them */
 	char			 page[24];	/* its file name; "": none */
-	bool			 has_replaced;		/* the listings */
+	struct buf		 moves;		/* lines yet to be printed */
+	char			 busy[NAME_MAX + 1];	/* it was not renamed */
 	bool			 has_truncated;		/* answers */
 };
 
@@ -30,6 +31,8 @@ struct batch_folder {
 struct output {
 	struct batch	*batch;
 	int		 dir;
+	struct contents	*contents;
+	int64_t		 task;		/* of the current row */
 	void		*names;		/* of rows, and of the files saved */
 	struct buf	 files;		/* of the current row */
 	/* Of their names: "replaced/N-" if take N is not current. */
@@ -48,7 +51,8 @@ void	output_close(struct output *);
 /* Reports errno. */
 int	output_fail(const struct batch *);
 /* Saves the files that payonce.batch_read() lists for a row; NULL: none. */
-int	output_save_row(struct output *, const char *name, const char *files);
+int	output_save_row(struct output *, int64_t task, const char *name,
+	    const char *files);
 /* A listing is written under a temporary name, and then renamed. */
 FILE	*output_begin_listing(const struct output *);
 int	output_end_listing(struct output *, FILE *, const char *name,
@@ -68,6 +72,16 @@ bool	output_has_name(const struct output *, const char *path);
 void	output_set_aside_former(const struct output *, const char *name);
 /* A file's name without "replaced/N-". */
 const char	*output_base_name(const char *path);
+/* Within the directory; false with errno, and output_fail() names the file. */
+bool	output_rename(const struct output *, const char *from, const char *to);
+/* The user is told of all but the first. */
+enum displaced {
+	DISPLACED_OURS, DISPLACED_OTHER, DISPLACED_EDIT, DISPLACED_TRUNCATED
+};
+/* Moves the file at path, which had that name, to replaced/. */
+bool	output_displace(const struct output *, const char *path,
+	    const char *name, enum displaced);
+void	output_print_moves(struct batch *);
 /* Moves a file to replaced/, if it exists; false with errno. */
 bool	output_set_aside(const struct output *, const char *name);
 void	output_set_aside_stale(struct output *);
@@ -85,14 +99,23 @@ bool	contents_has_media(const struct contents *, int64_t task);
 bool	contents_had_index(const struct contents *);
 bool	contents_has_record(const struct contents *, int64_t task);
 bool	contents_has_digest(const struct contents *, const char *digest);
+bool	contents_has_name(const struct contents *, const char *name);
 /* Sets aside each indexed file that no row has under that name now. */
 void	contents_set_aside_former(struct contents *);
 /* Indexes the files of the current row. */
 bool	contents_note(struct contents *, int64_t task);
-/* Indexes "a.png|a~2.png", unless the task is indexed. */
+/* Completes an earlier release's index from its listing: "a.png|a~2.png". */
 bool	contents_inherit(struct contents *, int64_t task, const char *names);
 /* Names a task's files after that row: 1, 0 if one is missing, or -1. */
 int	contents_restore(struct contents *, int64_t task, const char *row);
+
+/* edits.c: both need the lock on the directory */
+
+/* Call it before any file is saved. */
+int	edits_follow_rows(struct output *);
+/* Whether that file is the task's, not empty, and no longer as it was saved. */
+bool	edits_has_changed(const struct output *, int64_t task,
+	    const char *name);
 
 /* kept.c: all but the first need the lock on the directory */
 

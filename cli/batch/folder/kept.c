@@ -351,8 +351,6 @@ kept_protect(struct kept *k)
 
 	if (listing != NULL)
 		(void)fclose(listing);
-	if (!is_safe && faccessat(o->dir, "answers.csv", F_OK, 0) == 0)
-		o->batch->folder.has_replaced = true;
 	return (is_safe || (output_set_aside(o, "answers.csv") &&
 	    output_set_aside(o, LISTING))) && index_slots(k) ? 0 :
 	    output_fail(o->batch);

@@ -2,7 +2,8 @@
  * output.c - the output directory: its marker, and the files in it.
  *
  * A file appears under its name only when complete.  A different file of that
- * name, such as a row's earlier result, is moved to replaced/.
+ * name, such as a row's earlier result, is moved to replaced/, unless it is the
+ * user's edit of that file.
  */
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -49,6 +50,14 @@ output_fail(const struct batch *b)
 {
 	const int	 error = errno;
 
+	if (b->folder.busy[0] != '\0' && (error == EACCES || error == EPERM ||
+	    error == EBUSY || error == ETXTBSY)) {
+		cli_fail(b->cli, "if a spreadsheet or another program has it "
+		    "open, close it and run this command again, which buys "
+		    "nothing twice", "%s/%s: %s", b->out, b->folder.busy,
+		    strerror(error));
+		return EXIT_CODE_FAILED;
+	}
 	cli_fail(b->cli, error == ENOSPC || error == EDQUOT ? "free some space "
 	    "there, and run this command again, which buys nothing twice" :
 	    NULL, "%s: %s", error == ENOSPC && is_full(P_tmpdir) &&
@@ -214,21 +223,116 @@ output_base_name(const char *path)
 	    name + digits + 1 : name;
 }
 
+/* A power cut leaves the start of a file, on some file systems with zeros. */
+static bool
+is_truncated(int dir, const char *name, const struct content *c)
+{
+	uint8_t	 wanted[CHUNK_BYTES];
+	FILE	*file = output_open_file(dir, name, O_RDONLY);
+	ssize_t	 n = 0, same = 0;
+	int	 byte = EOF;
+
+	if (file == NULL)
+		return false;
+	for (size_t at = 0; same == n && (n = read_content(c, at, wanted)) > 0;
+	    at += (size_t)n)
+		for (same = 0; same < n && (byte = getc(file)) == wanted[same];)
+			same++;
+	while (byte == 0)
+		byte = getc(file);
+	(void)fclose(file);
+	return n > 0 && byte == EOF;
+}
+
+/* Its size and time, which change when somebody edits it. */
+static bool
+read_stamp(const struct output *o, const char *name, char ret[STAMP_MAX])
+{
+	struct stat	 st;
+
+	return fstatat(o->dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	    snprintf(ret, STAMP_MAX, "%lld %lld.%09ld\n", (long long)st.st_size,
+	    (long long)st.st_mtim.tv_sec, st.st_mtim.tv_nsec) > 0;
+}
+
+static bool
+is_as_stamped(const struct output *o, const char *name)
+{
+	char	 path[NAME_MAX], stamp[STAMP_MAX];
+
+	(void)snprintf(path, sizeof(path), ".%s.stamp", name);
+	return read_stamp(o, name, stamp) && has_content(o->dir, path,
+	    &(struct content){ stamp, strlen(stamp), -1 });
+}
+
+/* Windows neither moves nor replaces a file that a program has open. */
+bool
+output_rename(const struct output *o, const char *from, const char *to)
+{
+	struct batch_folder	*f = &o->batch->folder;
+	const bool	 is_done = renameat(o->dir, from, o->dir, to) == 0;
+
+	(void)strlcpy(f->busy, is_done ? "" : from[0] == '.' ? to : from,
+	    sizeof(f->busy));
+	return is_done;
+}
+
+/* A take's file may displace replaced/N-NAME, so an edit has another name. */
+bool
+output_displace(const struct output *o, const char *path, const char *name,
+    enum displaced what)
+{
+	static const char *const words[] = { [DISPLACED_OTHER] = "earlier",
+	    [DISPLACED_EDIT] = "edited", [DISPLACED_TRUNCATED] = "truncated" };
+	char		 to[2 * NAME_MAX], *line, *shown;
+	struct stat	 st;
+	int		 n = 0;
+
+	(void)mkdirat(o->dir, REPLACED, 0777);
+	do {
+		(void)snprintf(to, sizeof(to), REPLACED "%s%s%d-%s",
+		    what > DISPLACED_OTHER ? words[what] : "",
+		    what > DISPLACED_OTHER ? "-" : "", ++n, name);
+	} while (fstatat(o->dir, to, &st, AT_SYMLINK_NOFOLLOW) == 0);
+	if (!output_rename(o, path, to))
+		return false;
+	line = what == DISPLACED_OURS ? NULL : mem_printf("the %s %s is in "
+	    "%s/%s", words[what], name, o->batch->out, to);
+	if ((shown = line != NULL ? term_clean(line) : NULL) != NULL)
+		(void)buf_printf(&o->batch->folder.moves, "%s\n", shown);
+	mem_free(shown);
+	mem_free(line);
+	return true;
+}
+
+void
+output_print_moves(struct batch *b)
+{
+	(void)fputs(buf_text(&b->folder.moves), b->cli->is_json ? stderr :
+	    stdout);
+	(void)fflush(stdout);
+	buf_reset(&b->folder.moves);
+}
+
 bool
 output_set_aside(const struct output *o, const char *name)
 {
-	char		 to[2 * NAME_MAX];
+	const char	*base = output_base_name(name);
+	char		 digest[SHA256_TEXT];
 	struct stat	 st;
+	enum displaced	 what = DISPLACED_OURS;
 
 	if (fstatat(o->dir, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
 		return errno == ENOENT;
-	(void)mkdirat(o->dir, "replaced", 0777);
-	for (int n = 1; ; n++) {
-		(void)snprintf(to, sizeof(to), REPLACED "%d-%s", n,
-		    output_base_name(name));
-		if (fstatat(o->dir, to, &st, AT_SYMLINK_NOFOLLOW) != 0)
-			return renameat(o->dir, name, o->dir, to) == 0;
-	}
+	if (fnmatch("answers.@(csv|jsonl|xlsx)", name, FNM_EXTMATCH) == 0) {
+		if (strcmp(name, "answers.csv") == 0 || !is_as_stamped(o, name))
+			what = DISPLACED_OTHER;
+	} else if (st.st_size > 0 && contents_had_index(o->contents) &&
+	    output_digest(o, name, digest) &&
+	    !contents_has_digest(o->contents, digest))
+		what = base == name && contents_has_name(o->contents, name) ?
+		    DISPLACED_EDIT : DISPLACED_OTHER;
+	return output_displace(o, name, base, what);
 }
 
 static int
@@ -249,6 +353,12 @@ save_content(const struct output *o, const char *name, const struct content *c)
 
 	if (has_content(o->dir, name, c))
 		return true;
+	if (edits_has_changed(o, o->task, name)) {
+		if (!is_truncated(o->dir, name, c))
+			return true;
+		if (!output_displace(o, name, name, DISPLACED_TRUNCATED))
+			return false;
+	}
 	if ((fd = open_part(o, ".file.part")) == -1)
 		return false;
 	while ((n = read_content(c, at, chunk)) > 0 &&
@@ -387,7 +497,8 @@ save_file(struct output *o, const char *row, int number, struct jtext file)
 }
 
 int
-output_save_row(struct output *o, const char *name, const char *files)
+output_save_row(struct output *o, int64_t task, const char *name,
+    const char *files)
 {
 	struct jtext_iter	 it;
 	struct jtext		 file;
@@ -397,6 +508,7 @@ output_save_row(struct output *o, const char *name, const char *files)
 	buf_init(&b, 4 * INPUT_BYTES_MAX);
 	buf_reset(&o->files);
 	o->error[0] = '\0';
+	o->task = task;
 	o->linked_task = 0;
 	o->is_purged = false;
 	if (files != NULL && (is_ok = jtext_clean(files, strlen(files),
@@ -440,7 +552,7 @@ output_adopt(struct output *o, const char *from, const char *name,
 	if (!is_done && may_move &&
 	    tfind(from, &o->names, compare_names) == NULL)
 		is_done = output_set_aside(o, name) &&
-		    renameat(o->dir, from, o->dir, name) == 0;
+		    output_rename(o, from, name);
 	else if (!is_done)
 		is_done = copy_within(o, from, name);
 	return is_done && remember(o, name, "") && buf_printf(&o->files, "%s%s",
@@ -509,37 +621,21 @@ output_begin_listing(const struct output *o)
 	return file;
 }
 
-/* Its size and time, which change when somebody edits it. */
-static bool
-read_stamp(const struct output *o, const char *name, char ret[STAMP_MAX])
-{
-	struct stat	 st;
-
-	return fstatat(o->dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-	    snprintf(ret, STAMP_MAX, "%lld %lld.%09ld\n", (long long)st.st_size,
-	    (long long)st.st_mtim.tv_sec, st.st_mtim.tv_nsec) > 0;
-}
-
 /* People work in the answers, so a file that is not as we left it is kept. */
 static bool
 keep_edited(const struct output *o, const char *name)
 {
 	char	 path[NAME_MAX], stamp[STAMP_MAX];
-	bool	 is_ours;
+	bool	 is_written;
 	int	 fd;
 
 	(void)snprintf(path, sizeof(path), ".%s.stamp", name);
-	is_ours = read_stamp(o, name, stamp) && has_content(o->dir, path,
-	    &(struct content){ stamp, strlen(stamp), -1 });
-	o->batch->folder.has_replaced |= !is_ours &&
-	    strcmp(name, "answers.csv") == 0 &&
-	    faccessat(o->dir, name, F_OK, 0) == 0;
-	if ((!is_ours && !output_set_aside(o, name)) ||
+	if ((!is_as_stamped(o, name) && !output_set_aside(o, name)) ||
 	    !read_stamp(o, LISTING_PART, stamp) ||
 	    (fd = open_part(o, path)) == -1)
 		return false;
-	is_ours = fd_write_all(fd, stamp, strlen(stamp)) == 0;
-	return close(fd) == 0 && is_ours;
+	is_written = fd_write_all(fd, stamp, strlen(stamp)) == 0;
+	return close(fd) == 0 && is_written;
 }
 
 int
@@ -552,8 +648,7 @@ output_end_listing(struct output *o, FILE *file, const char *name,
 
 	return fclose(file) != 0 || !is_synced || !remember(o, name, "") ||
 	    (keeps_edits && !keep_edited(o, name)) ||
-	    renameat(o->dir, LISTING_PART, o->dir, name) != 0 ?
-	    output_fail(o->batch) : 0;
+	    !output_rename(o, LISTING_PART, name) ? output_fail(o->batch) : 0;
 }
 
 int

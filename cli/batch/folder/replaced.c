@@ -71,7 +71,7 @@ replaced_save_take(struct output *o, struct contents *contents,
 	(void)snprintf(o->prefix, sizeof(o->prefix), REPLACED "%s-",
 	    db_text(res, row, "take"));
 	(void)mkdirat(o->dir, REPLACED, 0777);
-	is_ok = output_save_row(o, name, files) == 0;
+	is_ok = output_save_row(o, task, name, files) == 0;
 	if (is_ok && !o->is_purged && o->error[0] == '\0')
 		is_ok = contents_note(contents, task);
 	else if (is_ok && contents_has_record(contents, task))

@@ -46,6 +46,10 @@ int	server_resume(struct batch *);
 
 /* The state and the output directory name each other. */
 int	place_record(struct batch *);
+/* After that has been committed. */
+int	place_confirm(struct batch *);
+/* Whether the command in res, a row of payonce.job, last wrote that folder. */
+bool	place_has_command(const char *out, const PGresult *res);
 /* Says so if a new directory continues an earlier batch. */
 void	place_report(struct batch *, FILE *);
 

@@ -15,6 +15,7 @@
 
 #include "cli/advice/again.h"
 #include "cli/advice/incomplete.h"
+#include "cli/batch/batch.h"
 #include "cli/instance/instance.h"
 #include "cli/instance/site.h"
 #include "common/mem.h"
@@ -310,6 +311,18 @@ announce(const struct cli *cli, const char *out)
 	return is_usable ? 0 : EXIT_CODE_FAILED;
 }
 
+/* The short form takes no file, but the sheet may have been renamed. */
+static int
+refuse_file(const struct cli *cli, const char *out, const char *file)
+{
+	cli_fail(cli, NULL, "%s is a batch's folder, which takes only options\n"
+	    "  To continue that batch with the rows of %s:", out, file);
+	find_operand(1)->word = file;
+	again_print(stderr, &(struct again){ .is_whole = true,
+	    .may_ask = true });
+	return EXIT_CODE_USAGE;
+}
+
 static int
 adopt(const struct cli *cli, const PGresult *res, const char *out,
     const struct opt *opts, size_t nopts)
@@ -317,7 +330,9 @@ adopt(const struct cli *cli, const PGresult *res, const char *out,
 	static char	 chosen[PATH_MAX];
 	struct arg	*typed = opts_line.args;
 	const size_t	 ntyped = opts_line.count;
-	const char	*dir;
+	const struct arg *second = find_operand(1);
+	const char	*dir, *file = second != NULL ? second->word : NULL;
+	char		 cwd[PATH_MAX];
 
 	opts_line.args = NULL;
 	kept.paths = mem_array(2 * ntyped + 3, sizeof(char *));
@@ -332,15 +347,22 @@ adopt(const struct cli *cli, const PGresult *res, const char *out,
 	}
 	mem_free(typed);
 	choose_directory(dir, db_text(res, 0, "out_path"), chosen);
+	if (file != NULL && getcwd(cwd, sizeof(cwd)) != NULL &&
+	    strcmp(cwd, chosen) != 0)
+		file = make_absolute(cwd, file, file);
 	enter(chosen, out);
-	return announce(cli, out);
+	return file != NULL ? refuse_file(cli, out, file) : announce(cli, out);
 }
 
 /* The operand becomes --out, so that the usual proposal can follow. */
 static int
-refuse_unstored(const struct cli *cli, const char *out)
+refuse_unstored(const struct cli *cli, const char *out, bool is_replaced)
 {
-	cli_fail(cli, NULL, "no command is stored for %s: it ran at a service "
+	cli_fail(cli, NULL, is_replaced ? "the command of %s is no longer "
+	    "stored: the folder was moved\n  or copied, and another one has "
+	    "continued its batch. Give the full command\n  with the same "
+	    "options as before, since another request buys every row again" :
+	    "no command is stored for %s: it ran at a service "
 	    "or with an earlier\n  release, or was purged. Give the full "
 	    "command with the same options as\n  before, since another request "
 	    "buys every row again", out);
@@ -353,7 +375,7 @@ refuse_unstored(const struct cli *cli, const char *out)
 	return EXIT_CODE_USAGE;
 }
 
-/* DIR alone, or --out DIR without an operand.  The parser reports mistakes. */
+/* DIR first, or --out DIR without an operand.  The parser reports mistakes. */
 static const char *
 find_folder(void)
 {
@@ -368,14 +390,14 @@ find_folder(void)
 	}
 	if (first == NULL)
 		return opts_value("out");
-	return find_operand(1) == NULL && opts_find("out") == NULL ?
-	    first->word : NULL;
+	return opts_find("out") == NULL ? first->word : NULL;
 }
 
 int
 stored_recall(struct cli *cli, const struct opt *opts, size_t nopts)
 {
 	const char	*out = find_folder();
+	const struct arg *second = find_operand(1);
 	char		*key = out == NULL ? NULL :
 			    directory_read_in(out, BATCH_MARKER, PATH_MAX);
 	PGresult	*res = NULL;
@@ -384,17 +406,26 @@ stored_recall(struct cli *cli, const struct opt *opts, size_t nopts)
 
 	if (key == NULL)
 		return out == NULL || find_operand(0) == NULL ||
+		    find_operand(1) != NULL ||
 		    stat(out, &st) != 0 || !S_ISDIR(st.st_mode) ? 0 :
 		    cli_usage(cli, "%s is a directory, but no batch has its "
 		    "results there; a new batch needs MODEL, FILE and --out",
 		    out);
-	if (cli->conf_path == NULL && cli->conninfo == NULL)
+	if (second != NULL && (find_operand(2) != NULL ||
+	    (access(second->word, F_OK) != 0 &&
+	    strcmp(second->word, "-") != 0)))
+		rc = cli_usage(cli, "%s is a batch's folder, which takes only "
+		    "options, and not \"%s\"%s", out, second->word,
+		    opts_find("take|redo") != NULL ? "; separate rows with "
+		    "commas, as in --take A=2,B=2" : "");
+	else if (cli->conf_path == NULL && cli->conninfo == NULL)
 		rc = instance_query_batch(cli, opts_value("state"), key, out,
-		    "SELECT command, out_path FROM payonce.job WHERE "
-		    "dedupe_key = $1 AND command IS NOT NULL", &res);
+		    "SELECT command, out_path, dedupe_key FROM payonce.job "
+		    "WHERE dedupe_key = $1 AND command IS NOT NULL", &res);
 	if (rc == 0)
-		rc = PQntuples(res) > 0 ? adopt(cli, res, out, opts, nopts) :
-		    refuse_unstored(cli, out);
+		rc = PQntuples(res) > 0 && place_has_command(out, res) ?
+		    adopt(cli, res, out, opts, nopts) :
+		    refuse_unstored(cli, out, PQntuples(res) > 0);
 	PQclear(res);
 	mem_free(key);
 	return rc;

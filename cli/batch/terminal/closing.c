@@ -205,9 +205,7 @@ closing_advise(struct batch *b, const struct progress *p, bool has_answers)
 		(void)printf("to look and choose, open %s/%s; answers.%s joins "
 		    "each row to its file\n", b->out, b->folder.page,
 		    b->folder.has_workbook ? "xlsx" : "csv");
-	if (b->folder.has_replaced)
-		(void)printf("the earlier answers.csv is in %s/replaced\n",
-		    b->out);
+	output_print_moves(b);
 	if (b->folder.linked > 0)
 		advise_linked(b);
 	if (b->folder.unsaved > b->folder.linked)

@@ -195,11 +195,11 @@ static void
 advise_existing(const struct batch *b)
 {
 	const char	*job = b->job.id;
-	PGresult	*res = db_try(b->cli, "SELECT command FROM payonce.job "
-			    "WHERE id = $1 AND command ~ "
-			    "' ''?--(prompt|template)[ =]'", 1, &job);
+	PGresult	*res = db_try(b->cli, "SELECT command, out_path, "
+			    "dedupe_key FROM payonce.job WHERE id = $1 AND "
+			    "command ~ ' ''?--(prompt|template)[ =]'", 1, &job);
 
-	if (PQntuples(res) > 0) {
+	if (PQntuples(res) > 0 && place_has_command(b->out, res)) {
 		(void)fprintf(stderr, "  The command that last started this "
 		    "batch:\n    %s\n", db_text(res, 0, "command"));
 	} else {
