@@ -47,3 +47,5 @@ CI_TESTS += tests/batch/t_takes.py
 EXTRA_DIST += tests/batch/t_takes.py tests/batch/gallery.py tests/batch/takes.mjs
 FULL_TESTS += tests/batch/t_takes_upgrade.py
 EXTRA_DIST += tests/batch/t_takes_upgrade.py
+CI_TESTS += tests/batch/t_stories.py
+EXTRA_DIST += tests/batch/t_stories.py tests/batch/meaning.py tests/batch/story.py
