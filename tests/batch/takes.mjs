@@ -1,4 +1,4 @@
-// takes.mjs - uses a batch's index.html with the keyboard, and prints the price and the command that it composes.
+// takes.mjs - uses a batch's index.html with mouse and keyboard, and prints the price and the command that it composes.
 // usage: takes.mjs CHROMIUM PROFILE PAGE [NAME=TAKE...]
 // With PAYONCE_PICTURES=DIR, screenshots are saved there.
 import assert from "node:assert/strict";
@@ -8,32 +8,56 @@ import { open } from "../lib/chromium.mjs";
 const [program, profile, path, ...choices] = process.argv.slice(2);
 const page = await open(program, profile);
 const shown = () => page.ask(`[...document.querySelectorAll("article:not([hidden])")].map((row) => row.dataset.name)`);
+const opened = () => page.ask(`document.querySelector(".zoomed :target")?.dataset.name`);
+const command = () => page.ask(`document.getElementById("order").hidden ? "" : document.getElementById("command").value`);
+const back = () => page.ask(`new Promise((yes) => {
+	addEventListener("hashchange", () => location.hash || yes());
+	history.back();
+})`);
 
-try {
-	await page.send("Network.emulateNetworkConditions", { offline: true, latency: 0, downloadThroughput: -1, uploadThroughput: -1 });
-	await page.look(1280, 900, "light");
-	await page.visit(pathToFileURL(path).href);
-	const names = await shown();
-	assert.equal(await page.ask("document.scripts.length"), 1);
-	for (const choice of choices) {
-		const [, name, take] = /^(.*)=(\d+)$/.exec(choice);
-		const row = `document.querySelectorAll("article")[${names.indexOf(name)}]`;
-		await page.ask(`${row}.querySelector(":checked").focus()`);
-		for (let presses = 0; await page.ask(`${row}.querySelector(":checked").value`) !== take; presses++) {
-			assert.ok(presses < 10, `${choice} cannot be chosen`);
-			await page.key("ArrowRight", 39);
-		}
-	}
-	if (choices.length > 0) {
-		await page.key("Enter", 13);
-		assert.equal(await page.ask("document.activeElement.id"), "command");
-	}
-	for (const width of [1280, 390]) {
-		await page.look(width, 844, "light");
+async function lookAtBothWidths(view) {
+	for (const width of [390, 1440]) {
+		await page.look(width, 900, "light");
 		await page.ask("scrollTo(0, 0)");
 		assert.ok(await page.ask(`document.documentElement.scrollWidth <= ${width}`), `too wide for ${width}`);
 		if (process.env.PAYONCE_PICTURES)
-			await page.picture(`${process.env.PAYONCE_PICTURES}/takes-${width}.png`, false);
+			await page.picture(`${process.env.PAYONCE_PICTURES}/${view}-${width}.png`, false);
+	}
+}
+
+try {
+	await page.send("Network.emulateNetworkConditions", { offline: true, latency: 0, downloadThroughput: -1, uploadThroughput: -1 });
+	await page.look(1440, 900, "light");
+	await page.visit(pathToFileURL(path).href);
+	const names = await shown();
+	assert.equal(await page.ask("document.scripts.length"), 1);
+	const remembered = await command();
+	const visible = await page.ask(`[...document.images].slice(0, 60).map((image) => image.getBoundingClientRect())
+	    .filter((box) => box.width >= 200 && box.bottom <= innerHeight).length`);
+	await page.click(".mark", false);
+	assert.notEqual(await command(), remembered);
+	await page.key("n", 78);
+	assert.equal(await command(), remembered);
+	for (const choice of choices) {
+		const [, name, take] = /^(.*)=(\d+)$/.exec(choice);
+		await page.click("article .takes", false);
+		for (let presses = 0; presses < names.indexOf(name); presses++)
+			await page.key("ArrowRight", 39);
+		assert.equal(await opened(), name);
+		await page.key(take, 48 + Number(take));
+		await lookAtBothWidths("row");
+		const boxes = await page.ask(`[...document.querySelectorAll(":target img")].map((image) => image.getBoundingClientRect().toJSON())`);
+		assert.ok(boxes.slice(0, 3).every((box) => box.width >= 400 && box.top === boxes[0].top));
+		await back();
+		assert.equal(await opened(), undefined);
+	}
+	const composed = await command();
+	await page.visit(pathToFileURL(path).href);
+	assert.equal(await command(), composed);
+	await lookAtBothWidths("grid");
+	if (choices.length > 0) {
+		await page.key("c", 67);
+		assert.equal(await page.ask("document.activeElement.id"), "command");
 	}
 	await page.ask(`Promise.all([...document.images].slice(0, 20).map((image) => (image.loading = "eager", image.decode())))`);
 	const played = await page.ask(`Promise.all([...document.querySelectorAll("audio")].slice(0, 3).map((player) =>
@@ -47,7 +71,7 @@ try {
 	await page.type(names.at(-1));
 	assert.ok((await shown()).includes(names.at(-1)) && (names.length === 1 || (await shown()).length < names.length));
 	assert.deepEqual(page.complaints, []);
-	console.log(JSON.stringify({ names, played, price: await page.ask(`document.getElementById("price").textContent`),
+	console.log(JSON.stringify({ names, played, visible, remembered, price: await page.ask(`document.getElementById("price").textContent`),
 	    command: await page.ask(`document.getElementById("command").value`) }));
 } finally {
 	await page.close();

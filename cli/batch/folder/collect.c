@@ -495,8 +495,7 @@ show_take(struct collector *c, struct page *page, const PGresult *res, int i)
 static int
 show_due(struct collector *c, struct page *page)
 {
-	PGresult	*res = query_lines(c, "SELECT * FROM "
-			    "payonce.batch_takes($1, $2, $3)", c->due, c->ndue);
+	PGresult	*res = query_lines(c, sql_batch_page, c->due, c->ndue);
 	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
 
 	for (int i = 0; rc == 0 && i < PQntuples(res); i++)

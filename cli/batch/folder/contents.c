@@ -531,7 +531,7 @@ restore_file(struct contents *c, const struct record *e, const char *digest,
 		return -1;
 	if ((f = locate(c, e, digest, old_name)) == NULL)
 		return 0;
-	/* A file that the user has renamed, or was told of, stays where it is. */
+	/* A file that the user has renamed, or was told of, stays in place. */
 	if (!output_adopt(o, f->path, name, strcmp(f->path, old_name) == 0 ||
 	    fnmatch(REPLACED "[0-9]*", f->path, 0) == 0) ||
 	    fstatat(o->dir, name, &st, 0) != 0)

@@ -203,7 +203,7 @@ struct page;
 
 /* Chooses a file name that is free or has payonce's own page. */
 int	page_begin(struct output *, struct page **ret);
-/* res is a result of payonce.batch_takes(), which has a row for each take. */
+/* res is a result of sql_batch_page, which has a row for each take. */
 void	page_begin_row(struct page *, const struct slot *, const PGresult *res,
 	    int first);
 /* files is "a.png|a~2.png", relative to the directory. */

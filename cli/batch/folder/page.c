@@ -1,5 +1,5 @@
 /*
- * page.c - index.html: each row of a media batch with its takes.
+ * page.c - index.html: a grid of a media batch's rows, which open their takes.
  *
  * The page is whole without its script, and refers only to the files beside it.
  * Its last line has a digest of the rest, so payonce recognizes its own page in
@@ -17,6 +17,7 @@
 #include "cli/batch/batch.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/report/progress.h"
 #include "common/text.h"
 
 #define TRAILER		"<!-- payonce %016llx -->\n"
@@ -26,7 +27,8 @@
 
 enum {
 	CELL_BYTES = 2000,
-	GROUP_ROWS = 50,	/* a browser lays out only the visible groups */
+	/* Only visible groups are laid out; each fills the grid's lines. */
+	GROUP_ROWS = 60,
 	/* Players are costly, so the script creates further ones on demand. */
 	PLAYERS_MAX = 200
 };
@@ -123,9 +125,9 @@ put_order(struct page *p, const char *folder)
 	put(p, "<aside id=order aria-label=\"Your choices\" data-command=\""
 	    "%t%t\" hidden><p><b id=price role=status></b> <label for=command>",
 	    is_short ? "payonce batch " : "", is_short ? word : "");
-	put(p, is_short ? "Run this in the directory above “<bdi>%t</bdi>”. "
-	    "It asks before it buys." : "Add this to the command that made "
-	    "“<bdi>%t</bdi>”.", folder);
+	put(p, is_short ? "The batch's owner runs this in the directory above "
+	    "“<bdi>%t</bdi>”. It asks before it buys." : "The batch's owner "
+	    "adds this to the command that made “<bdi>%t</bdi>”.", folder);
 	put(p, "</label></p><textarea id=command rows=2 readonly></textarea>"
 	    "<p><button id=copy>Copy</button> <button id=reset>Undo choices"
 	    "</button></p></aside>\n");
@@ -137,6 +139,7 @@ static void
 put_head(struct page *p, const char *folder)
 {
 	const struct batch	*b = p->output->batch;
+	char			*money = job_money(b->cli, b->job.id);
 	char			 count[96];
 
 	(void)snprintf(count, sizeof(count), "%zu of %zu row%s a result",
@@ -147,18 +150,25 @@ put_head(struct page *p, const char *folder)
 	    "initial-scale=1\"><title>%t</title><link rel=icon href=\"data:,\">"
 	    "<style>\n", folder);
 	put_bytes(p, page_style, strlen(page_style));
-	put(p, "</style></head><body>\n<header><h1 dir=auto>%t</h1><p>%t%t%t"
-	    "</p>", folder, count, b->model != NULL ? " · " : "", b->model);
+	put(p, "</style></head><body>\n<header><h1 dir=auto>%t</h1><p>%t · "
+	    "<b id=total>%t</b>%t%t</p>", folder, count, money != NULL &&
+	    money[0] != '\0' ? money : "nothing spent",
+	    b->model != NULL ? " · " : "", b->model);
+	p->has_failed |= money == NULL;
+	mem_free(money);
 	if (b->prompt.text != NULL)
 		put(p, "<p class=prompt dir=auto>%t</p>", b->prompt.text);
 	put(p, "<div id=tools hidden><input id=search type=search aria-label="
 	    "Search placeholder=Search><select id=filter aria-label=Show>"
 	    "<option value=\"\">All rows<option value=open>Without a result"
 	    "<option value=several>With several takes<option value=chosen>"
-	    "Your choices</select><p id=shown role=status></p><p class=dim>"
-	    "Choose a take or a new one, and this page composes the command. "
-	    "The arrow keys choose, and Enter goes to the command.</p></div>"
-	    "</header>\n");
+	    "Your choices</select><p id=shown role=status></p><p class=keys>"
+	    "Arrow keys move, Enter opens a row, N marks a new take, and C "
+	    "goes to the command.</p></div></header>\n<nav id=pager hidden>"
+	    "<button id=close>All rows</button><button id=previous>Previous"
+	    "</button><button id=next>Next</button><p id=position></p><p "
+	    "class=keys>← and → change the row, a digit chooses that take, N a "
+	    "new one, and Esc closes.</p></nav>\n");
 	put_order(p, folder);
 	put(p, "<main>\n");
 }
@@ -188,6 +198,7 @@ page_begin(struct output *o, struct page **ret)
 	return 0;
 }
 
+/* The page is sent on, and the request may use only a part of a JSON cell. */
 static void
 put_cells(struct page *p, const struct slot *s, const char *name)
 {
@@ -203,7 +214,7 @@ put_cells(struct page *p, const struct slot *s, const char *name)
 		char	*text = NULL;
 		bool	 is_cut;
 
-		if (jtext_type(v) == JTEXT_NULL)
+		if (!b->sheet.facts[n].is_shown || jtext_type(v) == JTEXT_NULL)
 			continue;
 		if (jtext_dup_text(v, &text) != 0) {
 			p->has_failed = true;
@@ -211,7 +222,7 @@ put_cells(struct page *p, const struct slot *s, const char *name)
 		}
 		if ((is_cut = strlen(text) > CELL_BYTES))
 			text[text_valid_len(text, CELL_BYTES)] = '\0';
-		if (*text != '\0' && strcmp(text, name) != 0)
+		if (strchr("{[", *text) == NULL && strcmp(text, name) != 0)
 			put(p, "<dt>%t<dd dir=auto>%t%t", b->sheet.columns[n],
 			    text, is_cut ? "…" : "");
 		mem_free(text);
@@ -224,12 +235,13 @@ page_begin_row(struct page *p, const struct slot *s, const PGresult *res,
     int first)
 {
 	const char	*name = db_text(res, first, "name");
+	const char	*line = db_text(res, first, "line");
 
 	if (p->rows % GROUP_ROWS == 0)
 		put(p, p->rows > 0 ? "</section><section>\n" : "<section>\n");
 	p->rows++;
-	put(p, "<article data-name=\"%t\"><div class=cells><h2 dir=auto>%t"
-	    "</h2>", name, name);
+	put(p, "<article id=r%t data-name=\"%t\"><div class=cells><h2 dir=auto>"
+	    "<a href=#r%t>%t</a></h2>", line, name, line, name);
 	put_cells(p, s, name);
 	put(p, "</div><div class=takes role=radiogroup aria-label=\"%t\">",
 	    name);
@@ -244,8 +256,8 @@ put_file(struct page *p, const char *path, const char *row, const char *take)
 			    fill_is_listed(SOUNDS, type) ? "audio" : NULL;
 
 	if (fill_is_listed(PICTURES, type))
-		put(p, "<a href=\"%u\" tabindex=-1><img loading=lazy src="
-		    "\"%u\" alt=\"%t, take %t\"></a>", path, path, row, take);
+		put(p, "<img loading=lazy src=\"%u\" alt=\"%t, take %t\">",
+		    path, row, take);
 	else if (player != NULL && p->players++ < PLAYERS_MAX)
 		put(p, "<%t controls playsinline preload=none src=\"%u\"></%t>",
 		    player, path, player);
@@ -295,6 +307,9 @@ page_put_take(struct page *p, const PGresult *res, int row, const char *files)
 		(void)snprintf(path, sizeof(path), "%.*s", (int)len, files);
 		put_file(p, path, db_text(res, row, "name"), take);
 	}
+	if (db_text(res, row, "prompt") != NULL)
+		put(p, "<figcaption dir=auto>%t</figcaption>",
+		    db_text(res, row, "prompt"));
 	put(p, "</figure>");
 }
 
@@ -313,16 +328,24 @@ page_end_row(struct page *p, const PGresult *res, int last)
 		put(p, " <b>New take</b> <span>%t%t</span></label></figure>",
 		    price != NULL ? "about " : "price unknown", money);
 	}
-	put(p, "</div></article>\n");
+	put(p, "</div>");
+	if (db_text(res, last, "next_take") != NULL)
+		put(p, "<button class=mark aria-pressed=false aria-label=\"New "
+		    "take of %t\">New take</button>",
+		    db_text(res, last, "name"));
+	put(p, "</article>\n");
 }
 
 int
 page_end(struct page *p, bool is_whole)
 {
 	struct batch	*b = p->output->batch;
+	char		 version[24];
 	int		 rc = EXIT_CODE_FAILED;
 
-	put(p, "</section></main><script>\n");
+	(void)snprintf(version, sizeof(version), "%llx",
+	    (unsigned long long)p->digest);
+	put(p, "</section></main><script data-version=%t>\n", version);
 	put_bytes(p, page_script, strlen(page_script));
 	put(p, "</script></body></html>\n");
 	p->has_failed |= fprintf(p->file, TRAILER,

@@ -1,5 +1,5 @@
-// The script of a batch's index.html. It composes the command for the chosen
-// takes, filters the rows, and loads clips and sounds when they come into view.
+// The script of a batch's index.html. It opens and filters the rows, composes the
+// command for the chosen takes, and loads clips and sounds when they come into view.
 // @ts-check
 "use strict";
 
@@ -8,6 +8,15 @@ const byId = (id) => /** @type {HTMLInputElement} */ (document.getElementById(id
 const rows = [...document.querySelectorAll("article")];
 /** @type {Map<HTMLElement, HTMLInputElement>} */
 const choices = new Map();
+const version = document.currentScript?.dataset.version;
+const storageKey = `payonce ${location.pathname}`;
+const groupSize = rows[0]?.parentElement?.childElementCount ?? 0;
+let shown = rows;
+/** @type {HTMLElement | null} */
+let opened = null;
+/** Where the grid was scrolled to, or null if the page was loaded with a row open.
+ * @type {number | null} */
+let gridTop = null;
 
 /** @param {string} word */
 function quote(word) {
@@ -55,15 +64,134 @@ function compose() {
 	}));
 }
 
-/** @param {HTMLInputElement} input */
+/** @param {Element | null | undefined} input */
 function choose(input) {
+	if (!(input instanceof HTMLInputElement) || input.disabled)
+		return;
 	const row = /** @type {HTMLElement} */ (input.closest("article"));
+	const isNew = input.closest(".new") !== null;
+	input.checked = true;
 	row.querySelector(".chosen")?.classList.remove("chosen");
+	row.querySelector(".mark")?.setAttribute("aria-pressed", String(isNew));
+	row.classList.toggle("changed", !input.defaultChecked);
+	row.classList.toggle("returns", !input.defaultChecked && !isNew);
 	choices.delete(row);
 	if (!input.defaultChecked) {
 		choices.set(row, input);
 		input.closest("figure")?.classList.add("chosen");
 	}
+}
+
+function saveChoices() {
+	compose();
+	try {
+		localStorage.setItem(storageKey,
+		    JSON.stringify({ version, takes: [...choices].map(([row, input]) => [row.id, input.value]) }));
+	} catch {
+		// Where storage is denied, the choices last until the page is left.
+	}
+}
+
+// A newer page may have other rows or takes under the same numbers.
+function loadChoices() {
+	try {
+		const saved = JSON.parse(localStorage.getItem(storageKey) ?? "{}");
+		for (const [id, take] of saved.version === version ? saved.takes : [])
+			choose(byId(id).querySelector(`input[value="${Number(take)}"]`));
+	} catch {
+		// The page then begins without choices.
+	}
+	saveChoices();
+}
+
+/** @param {HTMLElement} row */
+function toggleNewTake(row) {
+	choose(row.querySelector(".new input:not(:checked)") ?? row.querySelector(".current input"));
+	saveChoices();
+}
+
+// The address names the open row, so the Back button closes it.
+function route() {
+	const last = opened;
+	opened = shown.find((row) => `#${row.id}` === location.hash) ?? null;
+	last?.parentElement?.classList.remove("open");
+	for (const player of document.querySelectorAll("video, audio"))
+		/** @type {HTMLMediaElement} */ (player).pause();
+	opened?.parentElement?.classList.add("open");
+	document.body.classList.toggle("zoomed", opened !== null);
+	byId("pager").hidden = opened === null;
+	if (opened) {
+		byId("position").textContent = `${shown.indexOf(opened) + 1} of ${shown.length}`;
+		byId("previous").disabled = opened === shown[0];
+		byId("next").disabled = opened === shown.at(-1);
+	}
+	if (opened || last)
+		scrollTo(0, opened ? 0 : gridTop ?? 0);
+	(opened ?? last)?.querySelector("a")?.focus();
+}
+
+function closeRow() {
+	if (gridTop === null)
+		location.replace("#");
+	else
+		history.back();
+}
+
+/**
+ * @param {HTMLElement | null} row
+ * @param {number} distance
+ */
+function move(row, distance) {
+	const next = shown[row ? shown.indexOf(row) + distance : 0];
+	if (next && opened) {
+		location.replace(`#${next.id}`);
+		route();
+	} else
+		next?.querySelector("a")?.focus();
+}
+
+/** @param {HTMLElement} row */
+function openRow(row) {
+	gridTop = scrollY;
+	location.hash = row.id;
+	route();
+}
+
+/** @param {KeyboardEvent} event */
+function handleKey(event) {
+	const { key } = event, target = /** @type {HTMLElement} */ (event.target);
+	const row = opened ?? target.closest("article");
+	if (event.altKey || event.ctrlKey || event.metaKey ||
+	    (key !== "Escape" && target.matches("#search, select, textarea, video, audio")))
+		return;
+	if (key === "ArrowLeft" || key === "ArrowRight")
+		move(row, key === "ArrowLeft" ? -1 : 1);
+	else if ((key === "ArrowUp" || key === "ArrowDown") && row && !opened)
+		move(row, (key === "ArrowUp" ? -1 : 1) * Number(getComputedStyle(row).getPropertyValue("--columns")));
+	else if (key === "Escape" && opened)
+		closeRow();
+	else if (key.toLowerCase() === "n" && row)
+		toggleNewTake(row);
+	else if (key.toLowerCase() === "c" || (key === "Enter" && target.matches("input")))
+		byId("command").focus();
+	else if (/^\d$/.test(key) && opened) {
+		choose(opened.querySelector(`input[value="${key}"]`));
+		saveChoices();
+	} else
+		return;
+	event.preventDefault();
+}
+
+/** @param {MouseEvent} event */
+function handleClick(event) {
+	const target = /** @type {HTMLElement} */ (event.target), row = target.closest("article");
+	if (!row || opened || target.matches("video, audio, input"))
+		return;
+	event.preventDefault();
+	if (target.matches(".mark"))
+		toggleNewTake(row);
+	else
+		openRow(row);
 }
 
 /** @type {Record<string, (row: HTMLElement) => boolean>} */
@@ -77,18 +205,20 @@ const filters = {
 function filter() {
 	const text = byId("search").value.trim().toLowerCase();
 	const matches = filters[byId("filter").value];
-	let shown = 0;
-	for (const section of document.querySelectorAll("section")) {
-		const before = shown;
-		for (const row of section.querySelectorAll("article")) {
-			row.hidden = !matches(row) ||
-			    (text !== "" && !row.firstElementChild?.textContent?.toLowerCase().includes(text));
-			shown += Number(!row.hidden);
-		}
-		section.hidden = shown === before;
-		section.style.containIntrinsicSize = `auto ${340 * (shown - before)}px`;
-	}
-	byId("shown").textContent = shown === rows.length ? "" : `${shown} of ${rows.length} rows`;
+	const sections = [...document.querySelectorAll("section")];
+	for (const row of rows)
+		row.hidden = !matches(row) ||
+		    (text !== "" && !row.firstElementChild?.textContent?.toLowerCase().includes(text));
+	shown = rows.filter((row) => !row.hidden);
+	// The rows move up into the first groups, so that the grid has no gaps.
+	sections.forEach((section, n) => {
+		const group = shown.slice(n * groupSize, (n + 1) * groupSize);
+		if (group.length !== section.childElementCount || group.some((row, i) => row !== section.children[i]))
+			section.replaceChildren(...group);
+		section.hidden = group.length === 0;
+		section.style.setProperty("--rows", String(group.length));
+	});
+	byId("shown").textContent = shown.length === rows.length ? "" : `${shown.length} of ${rows.length} rows`;
 }
 
 /**
@@ -115,12 +245,14 @@ for (const player of document.querySelectorAll("video, audio, [data-player]"))
 
 document.querySelector("main")?.addEventListener("change", ({ target }) => {
 	choose(/** @type {HTMLInputElement} */ (target));
-	compose();
+	saveChoices();
 });
-document.querySelector("main")?.addEventListener("keydown", ({ key, target }) => {
-	if (key === "Enter" && target instanceof HTMLInputElement && choices.size > 0)
-		byId("command").focus();
-});
+document.querySelector("main")?.addEventListener("click", handleClick);
+addEventListener("keydown", handleKey);
+addEventListener("hashchange", route);
+byId("close").addEventListener("click", closeRow);
+byId("previous").addEventListener("click", () => move(opened, -1));
+byId("next").addEventListener("click", () => move(opened, 1));
 byId("command").addEventListener("focus", () => byId("command").select());
 byId("copy").addEventListener("click", () => {
 	byId("command").select();
@@ -130,15 +262,16 @@ byId("copy").addEventListener("click", () => {
 	byId("copy").focus();
 });
 byId("reset").addEventListener("click", () => {
-	for (const row of choices.keys()) {
-		const current = /** @type {HTMLInputElement} */ (row.querySelector(".current input"));
-		current.checked = true;
-		choose(current);
-	}
-	compose();
-	filter();
+	for (const row of choices.keys())
+		choose(row.querySelector(".current input"));
+	saveChoices();
+	if (!opened)
+		filter();
 });
 byId("search").addEventListener("input", filter);
 byId("filter").addEventListener("change", filter);
 byId("tools").hidden = false;
+document.body.classList.add("scripted");
+loadChoices();
 filter();
+route();

@@ -257,6 +257,7 @@ inputs_note_row(struct batch *b, struct row *r)
 
 		facts->is_used |= sends_all && f->name[0] != '\0' &&
 		    !fill_is_listed(b->sheet.ignored_columns, f->name);
+		facts->is_shown |= f == r->name || f->use != FIELD_UNUSED;
 		facts->has_value |= f->text[0] != '\0';
 		facts->has_caption |= f->text[0] != '\0' && is_caption(b, i, r);
 	}

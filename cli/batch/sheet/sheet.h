@@ -12,6 +12,7 @@
 /* What inputs.c has seen of a column. */
 struct column_facts {
 	bool	is_used, has_value;
+	bool	is_shown;	/* a row's request or name has its cell */
 	bool	has_caption;	/* in place of a link's address */
 };
 
