@@ -96,8 +96,8 @@ help_print(FILE *out)
 	for (size_t i = 0; i < sizeof(usual) / sizeof(*usual); i++)
 		print_line(out, verb_find(usual[i]));
 	(void)fputs("\n`payonce help VERB` explains a verb, and `payonce help "
-	    "--all` lists them all.\n`payonce sandbox DIR` tries everything "
-	    "without a key.\n", out);
+	    "--all` lists them all.\n`payonce sandbox DIR` is a trial without "
+	    "a key; a batch there always needs its\nfull command.\n", out);
 	print_bundled_manual(out);
 }
 

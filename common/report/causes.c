@@ -141,6 +141,8 @@ static const struct cause	 causes[] = {
 	    "account.", STEP(RETRY_CORRECTED) },
 	{ "request", "The request was refused as it is. Check its input, the "
 	    "options and the base URL.", STEP(RETRY_CORRECTED) },
+	{ "moderated", "The provider's content filter has refused it. Change "
+	    "its prompt or picture.", STEP(RETRY) },
 	{ "failed", NULL, STEP(RETRY) },
 	{ "canceled", NULL, STEP(RETRY) },
 	{ "given_up", "A person gave it up. Its result may still be at the "

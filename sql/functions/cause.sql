@@ -63,6 +63,8 @@ BEGIN
 		'model_not_found|\m(invalid|unknown|no such) model\M|\mmodels?\M.*'
 		'(not exist|not found|decommissioned)')
 		OR v_status = '404' AND t.detail ~* '\mmodels?\M') THEN 'model'
+	    WHEN concat(t.detail, ' ', t.result #>> '{error,error,code}') ~* ('moderation_blocked|'
+		'content.(moderat|policy|filter)|request moderated|safety system') THEN 'moderated'
 	    WHEN v_status IN ('401', '402', '403') THEN 'refused_key'
 	    WHEN v_status IN ('400', '404', '405', '413', '415', '422')
 		OR t.reason IN ('rejected', 'bad_input') THEN 'request'

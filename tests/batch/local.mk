@@ -49,3 +49,5 @@ FULL_TESTS += tests/batch/t_takes_upgrade.py
 EXTRA_DIST += tests/batch/t_takes_upgrade.py
 CI_TESTS += tests/batch/t_stories.py
 EXTRA_DIST += tests/batch/t_stories.py tests/batch/meaning.py tests/batch/story.py
+FULL_TESTS += tests/batch/t_stories_upgrade.py
+EXTRA_DIST += tests/batch/t_stories_upgrade.py

@@ -1,6 +1,7 @@
 """A vendor of pictures and speech on loopback, which is also a proxy that connects to nothing.
 
-A request with "lost" is billed and gets a 500.  A model in `ended` is refused for free.
+A request with "lost" is billed and gets a 500.  A model in `ended` is refused for free, and so is
+a request with "forbidden".
 """
 
 import base64
@@ -32,6 +33,9 @@ class PainterHandler(Handler):
         painter.paths.append(self.path)
         if request.get("model") in painter.ended:
             return self.reply(404, {"error": {"message": "No such model", "code": "model_not_found"}})
+        if "forbidden" in str(request):
+            return self.reply(400, {"error": {"message": "Rejected by the safety system", "code": "moderation_blocked",
+                                              "moderation_details": {"moderation_stage": "input"}}})
         painter.bought.append(request)
         if "lost" in str(request):
             return self.reply(500, {})

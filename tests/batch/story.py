@@ -17,6 +17,8 @@ from painter import PNG
 
 ENDED, SUCCESSOR = "gpt-image-1", "gpt-image-2.6-flare"
 PRODUCTS = "mug", "mug", "cup", "jug"
+MUG, CUP, JUG = 1, 2, 3
+NAMES, FULL, SIGN = ("names",), ("full",), ("sign",)
 CHANGES = {"edit": 5, "add": 4, "delete": 3, "rename": 2, "sort": 3, "note": 3, "sign": 3, "successor": 1, "names": 1,
            "retouch": 5, "remove_file": 1, "truncate": 1, "move": 1, "copy": 1, "archive": 1, "remove_folder": 1}
 STARTS = {"full": 3, "short": 2, "take": 5, "go_back": 3, "repeat": 3, "kill": 2, "visit": 1}

@@ -59,6 +59,18 @@ class Models(TestCase):
         self.batch(FLARE, "ended", rows, "--take", "1=1", status=None)
         self.assertEqual(((self.user.dir / "ended/1.png").read_bytes(), painter.take()), (first, []))
 
+    def test_kept_is_a_count(self):
+        self.batch("gpt-image-1-mini", "kept", "abc", "--limit", "2")
+        self.assertRegex(self.batch(FLARE, "kept", "abc", "--dry-run"), r"(?s)sends +row 3\n.*kept +2 rows from")
+        self.assertRegex(self.batch(FLARE, "kept", "abc", "--dry-run", "--set", "quality=low"), "kept +0 rows from")
+
+    def test_a_moderated_row_is_explained_once(self):
+        first, second = (self.batch(FLARE, "moderated", ["a", "forbidden"], status=1) for _ in range(2))
+        self.assertRegex(first, r"(?s)1 row failed:.*content filter")
+        self.assertNotIn("base URL", first)
+        self.assertNotIn("1 row failed:", second)
+        self.assertIn("a content filter refused 1 row earlier", second)
+
     def test_a_date_only_warns(self):
         def settings(days, successor="new"):
             self.user.write("ends.conf", f"""provider openai_image {{ cost {{ rates = 'model old

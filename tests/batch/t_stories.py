@@ -16,11 +16,8 @@ sys.path[1:1] = [str(TESTS / "instance"), str(TESTS / "lib")]
 
 import home  # noqa: E402
 from painter import Painter  # noqa: E402
-from story import Story, invent, shrink  # noqa: E402
+from story import CUP, FULL, JUG, MUG, NAMES, SIGN, Story, invent, shrink  # noqa: E402
 from harness.testcase import TestCase  # noqa: E402
-
-MUG, CUP, JUG = 1, 2, 3
-NAMES, FULL, SIGN = ("names",), ("full",), ("sign",)
 
 
 class Stories(TestCase):

@@ -14,7 +14,7 @@ import zipfile
 import xlsxwriter
 
 from gallery import CLIPS, PICTURES, Page, StudioRig
-from rig import HERE, PAYONCE
+from rig import HERE, PAYONCE, png
 from harness import processes
 from harness.testcase import TestCase
 
@@ -180,21 +180,89 @@ class Takes(TestCase):
         rig.write("rows.csv", SHEET.replace("mug,", "mug,on linen"))
         self.assertEqual(self.buy("--take", "A=2", prompt=noted), ["A mug on linen"])
         self.assertNotIn("end the prompt", rig.stdout)
-        self.assertIn("earlier request", self.page().rows["A"][1]["text"])
+        self.assertRegex(self.page().rows["A"][1]["text"], "earlier request.*A mug$")
         for more in ("--take", "A=1"), ():
             self.assertEqual(self.buy(*more, prompt=noted), [])
             self.assertEqual(rig.files(self.out)["A.png"], first["A.png"])
         rig.write("rows.csv", SHEET.replace("mug,", "mug,on oak"))
         self.assertEqual(self.buy(prompt=noted), ["A mug on oak"])
         self.assertEqual(self.page().files("A"), {1: "replaced/1-A.png", 2: "replaced/2-A.png", 3: "A.png"})
-        # A choice that comes with a change buys nothing, until the next take is asked for.
+        # A chosen take is no other row's to take.
+        self.assertEqual(self.buy("--take", "A=1", prompt=noted), [])
+        rig.write("rows.csv", SHEET.replace("mug,", "mug,on oak") + "C,mug,\n")
+        self.assertEqual(self.buy(prompt=noted), ["A mug "])
+        self.assertEqual(rig.files(self.out)["A.png"], first["A.png"])
         rig.write("rows.csv", SHEET.replace("mug,", "mug,on slate"))
-        self.assertEqual([self.buy("--take", "A=1", prompt=noted), self.buy("--retry", prompt=noted)], [[], []])
-        self.assertEqual(self.page().offers["A"], 4)
-        rig.write("rows.csv", SHEET.replace("mug,", "mug,on slate") + "C,mug,\n")
-        self.assertEqual(self.buy(prompt=noted, status=1), [])
-        self.assertIn("the rows A and C would share one result", rig.stderr)
-        self.assertEqual(self.buy("--take", "A=4", prompt=noted), ["A mug on slate"])
+        self.assertEqual(self.buy("--take", "A=1", prompt=noted, status=1), [])
+        self.assertIn("row A has changed since the last start", rig.stderr)
+        self.assertEqual([self.paste(rig.stderr.splitlines()[-1]) for _ in range(2)], [1, 0])
+
+    def test_the_preview_names_what_it_buys(self):
+        rig = self.rig
+        rig.write("rows.csv", "Shop,SKU,Product\n" + "".join(f"x,S{n},mug {n}\n" for n in range(7)))
+        self.buy(name=())
+        self.assertRegex(rig.stdout, r"(?s)sends +rows 1, 2, 3, 4, 5 and more\n.*hint +--name SKU ")
+        rig.write("rows.csv", "Shop,SKU,Product\nx,a,mug 1\nx,A,cup\nx,b,mug 2\n")
+        self.buy("--dry-run", name=())
+        self.assertRegex(rig.stdout, r'(?s)row 2\nfirst +{"prompt":"A cup"}.*renumbers the files of 1 row\n.*--name Product ')
+
+    def test_a_folder_is_no_model(self):
+        rig = self.rig
+        self.buy()
+        self.assertEqual(rig.buy(self.out, "--take", "A=2", "B=2", status=2), [])
+        self.assertIn("separate rows with commas", rig.stderr)
+        rig.write("rows v2.csv", SHEET + "C,jug,\n")
+        self.assertEqual(rig.buy(self.out, "rows v2.csv", status=2), [])
+        self.assertEqual([self.paste(rig.stderr.splitlines()[-1]) for _ in range(2)], [1, 0])
+
+    def test_a_retouched_picture_keeps_its_clip(self):
+        rig, folder = self.rig, self.rig.dir / self.out
+        self.buy("--xlsx")
+        rig.write(f"{self.out}/A.png", retouched := png(b"retouched"))
+        rig.write(f"{self.out}/chosen.csv", "SKU,file\nA,A.png\n")
+        rig.write(f"{self.out}/answers.xlsx", "annotated")
+        rig.buy(CLIPS, folder / "chosen.csv", "--out", "chosen", "--real-money", "--prompt", "Turn", "--set", "image_url={{file}}")
+        self.assertEqual(rig.uploads[json.loads(rig.bought[-1])["image_url"]], retouched)
+        self.buy("--take", "B=2")
+        self.assertIn(f"answers.xlsx is in {self.out}/replaced/1-answers.xlsx", rig.stdout)
+        self.assertEqual(rig.buy("chosen"), [])
+
+    def test_edits_survive_an_interrupted_renumbering(self):
+        rig = self.rig
+        rig.write("rows.csv", "Product\nmug\ncup\njug\n")
+        self.buy(name=())
+        jug = rig.files(self.out)["3.png"]
+        for name, data in ("1.png", "#1001"), ("2.png", "#1002"), ("replaced", "not a directory"):
+            rig.write(f"{self.out}/{name}", data)
+        rig.write("rows.csv", "Product\njug\nmug\ncup\n")
+        self.buy(name=(), status=1)
+        (rig.dir / self.out / "replaced").unlink()
+        rig.write("rows.csv", "Product\ncup\njug\nmug\n")
+        self.assertEqual(self.buy(name=()), [])
+        self.assertEqual(rig.files(self.out), {"1.png": 1002, "2.png": jug, "3.png": 1001})
+
+    @unittest.skipUnless(os.geteuid() == 0, "it needs a second user")
+    def test_an_open_listing_is_named(self):
+        """Another user's file in a sticky directory cannot be replaced, like one that Excel has open."""
+        folder = self.rig.dir / self.out
+        self.buy()
+        for path in folder, folder / "answers.csv":
+            os.chown(path, 0, 0)
+        folder.chmod(0o1777)
+        self.assertEqual(self.buy("--take", "A=2", status=1), ["A mug"])
+        self.assertRegex(self.rig.stderr, rf"(?s){self.out}/answers.csv: .*close\s+it")
+        folder.chmod(0o777)
+        self.assertEqual(self.buy("--take", "A=2"), [])
+
+    def test_the_page_is_a_contact_sheet(self):
+        path = self.rig.dir / self.out / "index.html"
+        self.rig.write("rows.csv", "SKU,Product,Supplier\n" + "".join(f"S{n},mug {n},secret\n" for n in range(14)))
+        self.buy()
+        self.assertNotIn("secret", path.read_text())
+        self.assertIn("$0.35 spent", path.read_text())
+        self.assertGreaterEqual(self.browse(path, "S1=2")["visible"], 12)
+        self.buy("--take", "S2=2")
+        self.assertEqual(self.browse(path, "S2=1")["remembered"], "")
 
     def test_a_column_improves_one_clip(self):
         rig, listing, clips = self.rig, f"{self.out}/answers.csv", f"{self.out}_clips"

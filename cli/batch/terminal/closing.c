@@ -9,11 +9,16 @@
 #include "common/mem.h"
 #include "common/report/progress.h"
 
+/* What a content filter refused before $3 was explained at that start. */
 static const char	causes_sql[] =
-    "SELECT payonce.causes_of(ARRAY(SELECT task_id FROM payonce.job_task WHERE "
-    "job_id = $1 AND (status IN ('FAILED', 'CANCELED') OR status = "
-    "'OUTCOME_UNKNOWN' AND NOT payonce.awaits_resend(task_id)) EXCEPT SELECT "
-    "unnest(payonce.refused_like(nullif($2, '')::bigint)))) AS causes";
+    "WITH stopped AS (SELECT t.id, (t.finished_at < nullif($3, '')::timestamptz"
+    " AND payonce.task_cause(t) = 'moderated') IS TRUE AS is_known FROM "
+    "payonce.generation_task t WHERE t.id = ANY (ARRAY(SELECT task_id FROM "
+    "payonce.job_task WHERE job_id = $1 AND (status IN ('FAILED', 'CANCELED') "
+    "OR status = 'OUTCOME_UNKNOWN' AND NOT payonce.awaits_resend(task_id)) "
+    "EXCEPT SELECT unnest(payonce.refused_like(nullif($2, '')::bigint))))) "
+    "SELECT payonce.causes_of(array_agg(id) FILTER (WHERE NOT is_known)), "
+    "count(*) FILTER (WHERE is_known) AS moderated FROM stopped";
 
 static const char	sent_sql[] =
     "SELECT coalesce(u.collecting, 0) AS collecting, coalesce(u.uncollected, "
@@ -147,8 +152,9 @@ advise_stops(struct batch *b, const struct progress *p)
 {
 	const struct instance *real = b->real;
 	char		*command = make_command(b);
-	PGresult	*res = db_query(b->cli, causes_sql, 2,
-			    (const char *[]){ b->job.id, b->job.stopper });
+	PGresult	*res = db_query(b->cli, causes_sql, 3, (const char *[]){
+			    b->job.id, b->job.stopper, b->job.began });
+	const long long	 moderated = db_i64(res, 0, "moderated", 0);
 	struct stops	 s = { .cli = b->cli, .out = stdout, .prefix = "",
 			    .noun = b->request.has_steps ? "step" : "row",
 			    .command = command, .is_batch = true };
@@ -157,6 +163,10 @@ advise_stops(struct batch *b, const struct progress *p)
 	struct buf	 causes;
 
 	buf_init(&causes, INPUT_BYTES_MAX);
+	if (moderated > 0)
+		(void)printf("a content filter refused %lld %s%s earlier; edit "
+		    "%s, or add --retry\n", moderated, s.noun,
+		    moderated == 1 ? "" : "s", moderated == 1 ? "it" : "them");
 	futile_explain(b, &s);
 	if (res != NULL && jtext_clean(PQgetvalue(res, 0, 0),
 	    (size_t)PQgetlength(res, 0, 0), &causes) == 0)

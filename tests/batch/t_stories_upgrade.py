@@ -1,0 +1,40 @@
+#!/usr/bin/python3 -B
+"""Stories that release 0.8 begins, with steps that it gets right, and that this one continues."""
+
+import pathlib
+import sys
+import unittest
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+sys.path[1:1] = [str(TESTS / "instance"), str(TESTS / "lib")]
+
+import home  # noqa: E402
+from painter import Painter  # noqa: E402
+from story import CUP, FULL, JUG, MUG, NAMES, SIGN, Story  # noqa: E402
+from harness.testcase import TestCase  # noqa: E402
+
+STORIES = {
+    "signed": ([NAMES, SIGN, ("add", 1, MUG), ("add", 2, MUG), FULL, SIGN, ("successor",)],
+               [("delete", 0), ("note", 0, 0), SIGN, FULL]),
+    "inherited": ([NAMES, ("add", 1, MUG), FULL, ("successor",), ("note", 0, 2), ("take", 0), ("go_back", 0, 0)],
+                  [("repeat",), ("delete", 0), FULL]),
+    "purged": ([("add", 1, CUP), FULL, ("purge",), ("retouch", 0)], [("take", 1), ("add", 0, JUG), FULL]),
+    "moved": ([("add", 1, CUP), FULL, ("retouch", 0), ("move",)], [("add", 0, JUG), ("short",)]),
+    "archived": ([NAMES, FULL, ("archive",), ("note", 0, 0), FULL], [("visit", 0), ("visit", 1)]),
+}
+
+
+class Upgrade(TestCase):
+    def test_stories(self):
+        user, painter = home.Home(is_prepared=False), Painter()
+        self.addCleanup(user.close)
+        stories = {name: Story(user, painter, name) for name in STORIES}
+        for part, path in enumerate([home.released_path("acbd1b4a"), user.environment["PATH"]]):
+            user.environment |= painter.variables() | {"PATH": path}
+            for name, story in stories.items():
+                with self.subTest(name=name, part=part):
+                    story.play(STORIES[name][part])
+            user.await_stop()
+
+
+unittest.main(warnings="ignore")
