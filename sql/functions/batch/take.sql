@@ -16,7 +16,7 @@ RETURNS TABLE (take int, tasks bigint[], has_result boolean, own_tasks bigint[])
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
     SET plan_cache_mode = force_generic_plan SET max_parallel_workers_per_gather = 0
-    SET enable_hashjoin = off SET enable_mergejoin = off
+    SET enable_hashjoin = off SET enable_mergejoin = off SET enable_nestloop = on
 AS $$
 BEGIN
 	RETURN QUERY WITH o AS MATERIALIZED (
