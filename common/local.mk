@@ -12,6 +12,8 @@ libcommon_a_SOURCES = \
 	common/decode.h \
 	common/err.c \
 	common/err.h \
+	common/evloop.c \
+	common/evloop.h \
 	common/process/environ.c \
 	common/process/environ.h \
 	common/process/exitcodes.h \
@@ -70,7 +72,7 @@ libcommon_a_SOURCES = \
 	common/text.h \
 	common/units.c \
 	common/units.h
-libcommon_a_CFLAGS = $(AM_CFLAGS) $(SECCOMP_CFLAGS)
+libcommon_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(SECCOMP_CFLAGS)
 EXTRA_DIST += common/README.md
 if INJECT
 libcommon_a_SOURCES += common/process/inject.c

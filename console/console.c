@@ -73,7 +73,7 @@ run(struct cli *cli, const struct conf *conf, struct service *s)
 {
 	struct console	 c = { .conf = conf,
 			    .name = conf->console.name };
-	int		 rc;
+	int		 rc, channel = listener_inherit(s);
 
 	fetch_start_launcher(conf, true);
 	if ((rc = service_read_login(cli, conf, "console")) != 0 ||
@@ -98,8 +98,11 @@ run(struct cli *cli, const struct conf *conf, struct service *s)
 		cli_fail(cli, ACCOUNTS_REPAIR, "%s", c.accounts.problem);
 		rc = EXIT_CODE_FAILED;
 	}
-	if (rc == 0 && (rc = console_connect(&c)) == 0)
+	if (rc == 0 && (rc = console_connect(&c)) == 0 &&
+	    (s->fd != -1 || (rc = service_bind(cli, s)) == 0)) {
+		listener_share(s, &channel);
 		rc = service_run(cli, s);
+	}
 	db_close(&c.reader);
 	db_close(&c.actor);
 	mem_free(c.accounts.list);

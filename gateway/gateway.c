@@ -83,7 +83,7 @@ leave(struct gateway *g)
 	(void)event_base_loopbreak(g->base);
 }
 
-/* A draining server stays until its idle connections have timed out. */
+/* A draining server stays until its connections have closed or timed out. */
 static void
 on_tick(evutil_socket_t fd, short what, void *arg)
 {
@@ -100,7 +100,9 @@ on_tick(evutil_socket_t fd, short what, void *arg)
 		g->busy_at = mono_now();
 	else if (!g->is_draining)
 		(void)event_del(g->ev_tick);
-	else if (mono_diff_ms(mono_now(), g->busy_at) / 1000 > GATEWAY_IDLE_S)
+	else if (mono_diff_ms(mono_now(), g->busy_at) / 1000 > GATEWAY_IDLE_S ||
+	    (!listener_has_clients(g->service) &&
+	    pipeline_is_idle(g->pipeline)))
 		leave(g);
 }
 
@@ -111,8 +113,7 @@ on_drain(evutil_socket_t fd, short what, void *arg)
 
 	(void)fd;
 	(void)what;
-	if (!g->is_draining)
-		evhttp_del_accept_socket(g->service->http, g->service->bound);
+	listener_close(g->service);
 	g->is_draining = true;
 	gateway_wake(g);
 }

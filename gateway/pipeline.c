@@ -350,6 +350,12 @@ pipeline_is_full(const struct pipeline *p)
 	return p->count >= STATEMENTS_USUAL;
 }
 
+bool
+pipeline_is_idle(const struct pipeline *p)
+{
+	return p->state != BUSY;
+}
+
 size_t
 pipeline_bytes(const struct pipeline *p)
 {

@@ -45,5 +45,7 @@ void	pipeline_add(struct pipeline *, const char *sql, int nparams,
 bool	pipeline_is_full(const struct pipeline *);
 /* The size of the parameters in this transaction so far. */
 size_t	pipeline_bytes(const struct pipeline *);
+/* Whether no statement awaits its result. */
+bool	pipeline_is_idle(const struct pipeline *);
 
 #endif

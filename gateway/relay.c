@@ -18,6 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
@@ -271,7 +272,7 @@ relay_run(const struct conf *conf, const struct relay_order *order)
 		_exit(EXIT_CODE_OK);
 	}
 	if (forward_build_free(r.provider, &ctx, &r.request, &request,
-	    &error) != 0 || (r.base = event_base_new()) == NULL ||
+	    &error) != 0 || (r.base = evloop_new()) == NULL ||
 	    event_base_once(r.base, r.fds[FD_SIGNAL], EV_READ, on_caller_gone,
 	    r.base, NULL) != 0 || http_new(r.base, r.provider, &http) != 0 ||
 	    http_start(http, HTTP_RELAY, &request, &r.call) != 0) {

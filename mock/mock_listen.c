@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "common/err.h"
+#include "common/evloop.h"
 #include "common/fdutil.h"
-#include "common/log.h"
 #include "mock/mock.h"
 
 #define LISTEN_BACKLOG	4096
@@ -55,6 +55,28 @@ listen_bind(const char *host, uint16_t port)
 }
 
 static void
+listen_on_resume(evutil_socket_t fd, short what, void *arg)
+{
+	struct listener *listener = arg;
+
+	(void)fd;
+	(void)what;
+	if (listener->is_watched)
+		(void)event_add(&listener->event, NULL);
+}
+
+static void
+listen_pause(struct listener *listener)
+{
+	const struct timeval pause = ms_to_timeval(EVLOOP_ACCEPT_PAUSE_MS);
+
+	evloop_accept_failed(listener->host);
+	if (event_base_once(mock.base, -1, EV_TIMEOUT, listen_on_resume,
+	    listener, &pause) == 0)
+		(void)event_del(&listener->event);
+}
+
+static void
 listen_on_ready(evutil_socket_t listener_fd, short what, void *arg)
 {
 	struct listener *listener = arg;
@@ -71,7 +93,7 @@ listen_on_ready(evutil_socket_t listener_fd, short what, void *arg)
 		if (errno == EINTR || errno == ECONNABORTED)
 			continue;
 		if (errno != EAGAIN && errno != EWOULDBLOCK)
-			log_warn("accept on %s", listener->host);
+			listen_pause(listener);
 		return;
 	}
 }

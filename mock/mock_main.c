@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
@@ -148,7 +149,7 @@ main(int argc, char **argv)
 	log_init("payonce-mock", true, false);
 	main_parse(argc, argv, &options);
 	main_raise_files();
-	mock.base = event_base_new();
+	mock.base = evloop_new();
 	if (mock.base == NULL)
 		fatalx("no event loop");
 	on_term = evsignal_new(mock.base, SIGTERM, main_on_signal, NULL);

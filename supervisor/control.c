@@ -23,6 +23,7 @@
 
 #include "common/buf.h"
 #include "common/err.h"
+#include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
@@ -31,11 +32,11 @@
 #define CONTROL_CLIENTS_MAX	8
 #define CONTROL_ANSWER_MAX	((size_t)1 << 20)
 #define CONTROL_PATIENCE_MS	5000
-#define CONTROL_REST_MS		1000	/* without a descriptor */
 
 enum control_client_state {
 	CLIENT_READING,		/* until its line is here, or a few seconds */
 	CLIENT_ASKED,		/* until the end of the turn */
+	CLIENT_RELOADING,	/* until the new database was tried */
 	CLIENT_ANSWERED,	/* until it has read, or a few seconds */
 	CLIENT_DRAINING		/* until we end */
 };
@@ -172,7 +173,9 @@ control_run(struct super *super)
 			(void)evconnlistener_enable(c->listener);
 	}
 	TAILQ_FOREACH_SAFE(cl, &c->clients, link, next) {
-		if (cl->state == CLIENT_ASKED)
+		if (cl->state == CLIENT_ASKED ||
+		    (cl->state == CLIENT_RELOADING &&
+		    db_probe_has_ended(super->probe)))
 			control_do(cl);
 	}
 }
@@ -226,8 +229,8 @@ control_on_error(struct evconnlistener *listener, void *arg)
 {
 	struct control *c = arg;
 
-	log_warn("control: cannot accept a connection; retrying");
-	c->rests_until = mono_add_ms(mono_now(), CONTROL_REST_MS);
+	evloop_accept_failed("control");
+	c->rests_until = mono_add_ms(mono_now(), EVLOOP_ACCEPT_PAUSE_MS);
 	(void)evconnlistener_disable(listener);
 }
 
@@ -280,8 +283,8 @@ control_on_event(struct bufferevent *bev, short what, void *arg)
 	struct control_client *cl = arg;
 
 	(void)bev;
-	if (cl->state == CLIENT_ASKED || ((what & BEV_EVENT_EOF) != 0 &&
-	    cl->state == CLIENT_ANSWERED))
+	if (cl->state == CLIENT_ASKED || cl->state == CLIENT_RELOADING ||
+	    ((what & BEV_EVENT_EOF) != 0 && cl->state == CLIENT_ANSWERED))
 		return;
 	control_client_free(cl);
 }
@@ -348,8 +351,11 @@ control_do(struct control_client *cl)
 		err = status_print(super, &told);
 		break;
 	case CONTROL_RELOAD:
-		err = reload_run(super, &told);
-		break;
+		if ((err = reload_run(super, &told)) != PO_EAGAIN)
+			break;
+		cl->state = CLIENT_RELOADING;
+		buf_done(&told);
+		return;
 	case CONTROL_CHECK:
 		err = reload_check(super, &told);
 		break;

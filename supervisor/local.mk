@@ -10,6 +10,8 @@ libsupervisor_a_SOURCES = \
 	supervisor/db/conn.h \
 	supervisor/db/db.c \
 	supervisor/db/db.h \
+	supervisor/db/probe.c \
+	supervisor/db/probe.h \
 	supervisor/db/write.c \
 	supervisor/lease/claim.c \
 	supervisor/lease/lease.h \

@@ -66,11 +66,12 @@ turn(struct super *super)
 {
 	if (super->got_child)
 		reap_all(super);
-	if (super->got_reload)
-		(void)reload_run(super, NULL);	/* the log says what */
+	reload_run_signal(super);
 	if (super->got_state)
 		status_log(super);
 	control_run(super);
+	if (db_probe_has_ended(super->probe))
+		db_probe_free(&super->probe);
 	session_run(super);
 	background_run(super);
 	services_run(super);

@@ -254,6 +254,9 @@ main(int argc, char **argv, char **envp)
 	}
 	/* The workers, as another user, pass through what we make. */
 	(void)umask(022);
+	/* The starter may wait for the end of any descriptor that it passed. */
+	if (!o.is_foreground)
+		closefrom(STDERR_FILENO + 1);
 	allow_files();
 	require_timer(conf);
 	path = absolute(o.conf_path);

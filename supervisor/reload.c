@@ -80,7 +80,6 @@ go_on(struct super *super)
 	hold_kind_release_account(super);
 	hold_end_pauses(super);
 	rules_tell(super);
-	services_reload(super);
 	upkeep_reload();
 	history_beat(super);
 	claim_want(super, NULL, false);
@@ -207,6 +206,27 @@ check_programs(struct conf **next, const struct conf *old, char **ret_errors)
 	return PO_EINVAL;
 }
 
+/* An unchanged one is not tried, so a key can be revoked during an outage. */
+static int
+try_database(struct super *super, const struct conf *next, char **ret_errors)
+{
+	if (strcmp(next->database, super->conf->database) == 0)
+		return 0;
+	if (!db_probe_is_for(super->probe, next->database)) {
+		log_info("reload: trying the new database first");
+		db_probe_free(&super->probe);
+		super->probe = db_probe_start(super->base, next->database);
+	}
+	if (!db_probe_has_ended(super->probe))
+		return super->probe != NULL ? PO_EAGAIN : PO_ENOMEM;
+	if (db_probe_error(super->probe) == NULL)
+		return 0;
+	mem_free(*ret_errors);
+	*ret_errors = mem_printf("%s: database: %s", super->conf_path,
+	    db_probe_error(super->probe));
+	return PO_EINVAL;
+}
+
 static void
 tell_unusable(struct buf *told, const struct conf *conf)
 {
@@ -225,7 +245,6 @@ reload_run(struct super *super, struct buf *told)
 	char *errors = NULL;
 	int err = 0;
 
-	super->got_reload = false;
 	if (super->state >= SUPER_STOPPING) {
 		tell(told, "payonced is shutting down; the next start reads %s",
 		    super->conf_path);
@@ -234,6 +253,12 @@ reload_run(struct super *super, struct buf *told)
 	err = reload_read(super->conf_path, &next, &errors);
 	if (err == 0)
 		err = check_programs(&next, old, &errors);
+	if (err == 0 && (err = try_database(super, next, &errors)) != 0)
+		conf_free(&next);
+	if (err == PO_EAGAIN) {
+		mem_free(errors);
+		return err;
+	}
 	if (err != 0) {
 		tell_errors(told, errors != NULL ? errors : po_strerrno(err));
 		log_warnx("reload: refused, nothing has changed");
@@ -253,9 +278,23 @@ reload_run(struct super *super, struct buf *told)
 	keep(told, &old->state_dir, &next->state_dir, "state_dir");
 	keep(told, &old->run_dir, &next->run_dir, "run_dir");
 	keep(told, &old->user, &next->user, "user");	/* its folders */
+	services_reload(super, old);
+	/* The servers use the new database at once, so we must do the same. */
+	if (strcmp(old->database, next->database) != 0)
+		db_reconnect(super->db);
 	conf_free(&old);
 	go_on(super);
 	tell_unusable(told, next);
 	log_info("reloaded %s", super->conf_path);
 	return 0;
+}
+
+void
+reload_run_signal(struct super *super)
+{
+	if (super->got_reload || (super->signal_awaits_probe &&
+	    db_probe_has_ended(super->probe)))
+		super->signal_awaits_probe =
+		    reload_run(super, NULL) == PO_EAGAIN;
+	super->got_reload = false;
 }

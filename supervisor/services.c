@@ -10,9 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/fdutil.h"
+#include "common/process/handoff.h"
 #include "common/statedir/locate.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/text.h"
 #include "supervisor/pool/child.h"
 #include "supervisor/supervisor.h"
 
@@ -30,6 +33,37 @@ listen_of(const struct conf *conf, enum service_index i)
 }
 
 void
+services_close_socket(struct super *super)
+{
+	fd_close(&super->console_socket.fd);
+	fd_close(&super->console_socket.channel);
+}
+
+/*
+ * The first console binds its socket and sends us a copy, which its successors
+ * inherit.  Connections therefore wait during a reload, and are not refused.
+ */
+static pid_t
+start_console(struct super *super, const char *program)
+{
+	struct console_socket *c = &super->console_socket;
+	int pair[2] = { -1, -1 };
+	char byte = 0;
+	pid_t pid = -1;
+
+	if (c->channel != -1)	/* A console that ended early sent none. */
+		(void)handoff_receive(c->channel, &byte, 1, &c->fd, 1);
+	fd_close(&c->channel);
+	if (c->fd == -1 && fd_pair(pair) == 0)
+		c->channel = pair[0];
+	c->is_kept = false;
+	pid = spawn_service(super, program, names[SERVICE_CONSOLE],
+	    c->fd != -1 ? c->fd : pair[1]);
+	fd_close(&pair[1]);
+	return pid;
+}
+
+void
 services_run(struct super *super)
 {
 	struct service *s = NULL;
@@ -43,7 +77,9 @@ services_run(struct super *super)
 			continue;
 		s->start_at = mono_add_ms(mono_now(), SERVICE_AGAIN_MS);
 		if ((program = locate_command()) != NULL)
-			s->pid = spawn_service(super, program, names[i]);
+			s->pid = i == SERVICE_CONSOLE ?
+			    start_console(super, program) :
+			    spawn_service(super, program, names[i], -1);
 		if (s->pid <= 0)
 			log_warn("the %s does not start", names[i]);
 		mem_free(program);
@@ -55,6 +91,10 @@ services_have_ended(struct super *super, pid_t pid)
 {
 	int i = 0;
 
+	/* Nobody would serve the clients of a console that keeps failing. */
+	if (super->services[SERVICE_CONSOLE].pid == pid &&
+	    !super->console_socket.is_kept)
+		services_close_socket(super);
 	for (i = 0; i < SERVICE_MAX; i++)
 		if (super->services[i].pid == pid) {
 			super->services[i].pid = 0;
@@ -64,10 +104,13 @@ services_have_ended(struct super *super, pid_t pid)
 }
 
 void
-services_reload(struct super *super)
+services_reload(struct super *super, const struct conf *old)
 {
 	int i = 0;
 
+	super->console_socket.is_kept = true;
+	if (!text_is_same(old->console.listen, super->conf->console.listen))
+		services_close_socket(super);
 	for (i = 0; i < SERVICE_MAX; i++) {
 		super->services[i].start_at = mono_now();
 		if (super->services[i].pid > 0)		/* it may be gone */

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +24,8 @@
 #include "supervisor/supervisor.h"
 
 #define ID_MAX	256
+#define LOCK_TRIES	10
+#define LOCK_PAUSE_MS	10
 #define OURS	"; state_dir belongs to the user that starts payonced"
 
 static char *
@@ -126,21 +129,34 @@ refuse_second(const char *path, int fd)
 	    text[0] != '\0' ? text : "unknown", path);
 }
 
-/* Where an init script looks; the lock is what counts. */
+/* The init script holds a lock for a moment in order to test it. */
+static int
+lock_patiently(int fd)
+{
+	int err = 0;
+
+	for (int i = 0; (err = fd_lock(fd)) == PO_EBUSY && i < LOCK_TRIES; i++)
+		(void)poll(NULL, 0, LOCK_PAUSE_MS);
+	return err;
+}
+
+/* By its lock the init script still finds us after state_dir was edited. */
 static void
 write_run_file(struct super *super, const char *text)
 {
 	char *path = mem_printf("%s/payonced.pid", super->conf->run_dir);
-	int fd = -1;
+	const size_t len = strlen(text);
 
 	if (path == NULL)
 		fatalx("out of memory at startup");
-	if (fd_mkdir_p(super->conf->run_dir, 0755) == 0)
-		fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC,
+	if (super->pid_fd == -1 && fd_mkdir_p(super->conf->run_dir, 0755) == 0)
+		super->pid_fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC,
 		    0644);
-	if (fd == -1 || fd_write_all(fd, text, strlen(text)) != 0)
+	if (super->pid_fd == -1 || ftruncate(super->pid_fd, 0) != 0 ||
+	    pwrite(super->pid_fd, text, len, 0) != (ssize_t)len)
 		log_warn("cannot write %s", path);
-	fd_close(&fd);
+	else	/* If run_dir is state_dir, we have this lock already. */
+		(void)lock_patiently(super->pid_fd);
 	mem_free(path);
 }
 
@@ -173,7 +189,7 @@ statedir_lock(struct super *super)
 		    0644);
 	if (super->lock_fd == -1)
 		fatal("cannot open %s" OURS, path);
-	err = fd_lock(super->lock_fd);
+	err = lock_patiently(super->lock_fd);
 	if (err == PO_EBUSY)
 		refuse_second(path, super->lock_fd);
 	if (err != 0)

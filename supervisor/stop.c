@@ -194,6 +194,8 @@ stop_run(struct super *super)
 	if (super->state == SUPER_STOPPING) {
 		stop_tasks(super);
 		stop_children(super);
+		if (RB_EMPTY(&super->tasks))
+			history_cancel_beat(super);
 		/* Without a database nothing more can be handed back. */
 		if (RB_EMPTY(&super->tasks) && (db_is_quiet(super->db) ||
 		    !db_is_up(super->db)) && services_stop(super))

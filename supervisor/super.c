@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/err.h"
+#include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
@@ -31,6 +32,8 @@ super_init(struct super *super, struct conf *conf, const char *conf_path)
 	super->conf = conf;
 	super->conf_path = conf_path;
 	super->lock_fd = -1;
+	super->pid_fd = -1;
+	super->console_socket.fd = super->console_socket.channel = -1;
 	super->starter_fd = -1;
 	RB_INIT(&super->tasks);
 	TAILQ_INIT(&super->closed);
@@ -41,7 +44,7 @@ super_init(struct super *super, struct conf *conf, const char *conf_path)
 	TAILQ_INIT(&super->pools);
 	TAILQ_INIT(&super->children);
 	TAILQ_INIT(&super->flush);
-	super->base = event_base_new();
+	super->base = evloop_new();
 	if (super->base == NULL)
 		return PO_ENOMEM;
 	return kind_update(super);
@@ -72,6 +75,8 @@ super_done(struct super *super)
 		task_free(&t);
 	}
 	db_free(&super->db);
+	db_probe_free(&super->probe);
+	services_close_socket(super);
 	kind_done(super);
 	signals_done(super);
 	if (super->ev_tick != NULL)
@@ -87,6 +92,7 @@ super_done(struct super *super)
 	mem_free(super->hostname);
 	session_done(super);
 	history_done(super);
+	fd_close(&super->pid_fd);
 	fd_close(&super->lock_fd);
 	fd_close(&super->starter_fd);
 }

@@ -17,6 +17,7 @@
 #include "common/conf/conf.h"
 #include "common/mono.h"
 #include "supervisor/db/db.h"
+#include "supervisor/db/probe.h"
 #include "supervisor/session/history.h"
 #include "supervisor/lease/lease.h"
 #include "supervisor/pool/child.h"
@@ -66,6 +67,7 @@ struct super {
 	char			*owner;		/* of our leases: host#life */
 	char			*hostname;
 	int			 lock_fd;
+	int			 pid_fd;	/* locked, in run_dir */
 	int			 starter_fd;	/* background.c; -1: none */
 	struct mono		 starter_until;
 	bool			 is_foreground;
@@ -120,6 +122,14 @@ struct super {
 		struct mono	 start_at;	/* not before */
 		struct mono	 end_at;	/* set once it is stopping */
 	}			 services[SERVICE_MAX];
+	struct console_socket {			/* services.c */
+		int		 fd;		/* listening; or -1 */
+		int		 channel;	/* on which it arrives; or -1 */
+		bool		 is_kept;	/* the console is replaced */
+	}			 console_socket;
+	/* reload.c */
+	struct db_probe		*probe;		/* of a changed `database` */
+	bool			 signal_awaits_probe;
 
 	struct super_stats	 stats;
 };
@@ -156,8 +166,11 @@ bool	 stop_uploads(const struct super *);
 /*
  * reload_run() reads the configuration again.  0, or an error: nothing has
  * changed.  told, where not NULL, gets the lines that the log gets.
+ * PO_EAGAIN: call it again once super->probe has ended.
  */
 int	 reload_run(struct super *, struct buf *told);
+/* The same after SIGHUP, for which the log has the outcome. */
+void	 reload_run_signal(struct super *);
 /* Lists what this process could not use of the file as it is now. */
 int	 reload_check(const struct super *, struct buf *told);
 /* reload_read() is conf_load(), and the string for libpq is looked at. */
@@ -174,7 +187,9 @@ void	 services_run(struct super *);
 bool	 services_have_ended(struct super *, pid_t);	/* it was one of them */
 /* The name of a configured service that is not running, or NULL. */
 const char *services_missing(const struct super *);
-void	 services_reload(struct super *);	/* ends them, to start anew */
+/* Replaces them, now that the configuration is no longer this one. */
+void	 services_reload(struct super *, const struct conf *old);
+void	 services_close_socket(struct super *);
 /* Asks the gateway to finish its calls and end; true once it has. */
 bool	 services_stop(struct super *);
 

@@ -6,6 +6,7 @@
  * that they are allowed for this role, and hands structs to the role's handlers
  * (struct role_ops).
  */
+#include "common/evloop.h"
 #include "provider/identity.h"
 #include "worker/worker.h"
 
@@ -50,7 +51,7 @@ loop_run(struct worker *w)
 	int rc = 0;
 
 	w->exit_code = EXIT_CODE_FATAL;
-	if ((w->base = event_base_new()) == NULL)
+	if ((w->base = evloop_new()) == NULL)
 		fatal("cannot create an event loop");
 	if ((rc = chan_new(PROTO_FD, S2W, &w->chan)) == PO_ENOMEM)
 		fatalx("out of memory for the channel");

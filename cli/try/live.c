@@ -17,6 +17,7 @@
 #include <event2/event.h>
 
 #include "common/err.h"
+#include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/jtext.h"
 #include "common/mem.h"
@@ -258,7 +259,7 @@ live_open(struct live *l, struct trial *t, const char *folder)
 	l->of.timeout_ms = DOWNLOAD_MS;
 	l->of.flush = &l->flush;
 	l->of.context = t->task;
-	l->of.base = event_base_new();
+	l->of.base = evloop_new();
 	if (l->of.base == NULL ||
 	    http_new(l->of.base, t->provider, &l->http) < 0) {
 		cli_fail(t->cli, NULL, "libcurl cannot start");

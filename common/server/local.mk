@@ -7,6 +7,7 @@ libserver_a_SOURCES = \
 	common/server/download.h \
 	common/server/fetch.c \
 	common/server/fetch.h \
+	common/server/listener.c \
 	common/server/service.c \
 	common/server/service.h
 LIBS_SERVER = libserver.a libreport.a $(CSV_LIBS) libsql.a $(LIBS_CONFIG) $(LIBS_CONFINE)

@@ -17,19 +17,21 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/evloop.h"
 #include "common/report/report.h"
 #include "common/conf/conf.h"
 #include "common/fdutil.h"
 #include "common/statedir/locate.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/mono.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "common/process/priv.h"
 #include "common/confine/confine.h"
 
 enum { HEAD_MAX = 64 << 10, SILENCE_S = 30, BIND_TRIES = 100,
-	BIND_PAUSE_MS = 10 };
+	BIND_PAUSE_MS = 10, ENDING_MS = 500, ENDING_STEP_MS = 10 };
 
 static pid_t	 parent;
 
@@ -150,12 +152,20 @@ read_address(struct cli *cli, struct service *s)
 	return s->host != NULL ? 0 : EXIT_CODE_FAILED;
 }
 
+/* A client that has just connected still gets its response. */
 static void
-on_signal(evutil_socket_t fd, short what, void *base)
+on_signal(evutil_socket_t fd, short what, void *arg)
 {
+	const struct timeval	 step = ms_to_timeval(ENDING_STEP_MS);
+	struct service		*s = arg;
+
 	(void)fd;
 	(void)what;
-	(void)event_base_loopbreak(base);	/* nothing is left half done */
+	listener_close(s);
+	s->ending_ms += ENDING_STEP_MS;
+	if (s->ending_ms > ENDING_MS || !listener_has_clients(s) ||
+	    event_base_once(s->base, -1, EV_TIMEOUT, on_signal, s, &step) != 0)
+		(void)event_base_loopbreak(s->base);
 }
 
 /* The socket of a killed predecessor may take a moment to go. */
@@ -215,25 +225,24 @@ start_http(struct service *s, struct event_base *base)
 	evhttp_set_timeout(s->http, SILENCE_S);
 	evhttp_set_allowed_methods(s->http, EVHTTP_REQ_GET | EVHTTP_REQ_POST |
 	    (ev_uint16_t)s->methods);
-	evhttp_set_gencb(s->http, s->answer, s->arg);
-	s->bound = evhttp_accept_socket_with_handle(s->http, s->fd);
-	return s->bound != NULL;
+	s->base = base;
+	return listener_open(s);
 }
 
 int
 service_run(struct cli *cli, struct service *s)
 {
-	struct event_base	*base = event_base_new();
+	struct event_base	*base = evloop_new();
 	struct event		*ends[2] = { NULL, NULL };
 	int			 rc = EXIT_CODE_FAILED;
 
-	if (base == NULL || (s->fd == -1 && (rc = service_bind(cli, s)) != 0))
+	if (base == NULL || (rc = read_address(cli, s)) != 0)
 		goto out;
 	rc = EXIT_CODE_FAILED;
 	for (int i = 0; i < 2; i++)
 		ends[i] = evsignal_new(base, i == 0 ? SIGTERM : SIGINT,
 		    s->stop != NULL ? s->stop : on_signal,
-		    s->stop != NULL ? s->arg : base);
+		    s->stop != NULL ? s->arg : s);
 	if (ends[0] == NULL || ends[1] == NULL ||
 	    event_add(ends[0], NULL) == -1 || event_add(ends[1], NULL) == -1 ||
 	    !start_http(s, base) ||

@@ -53,12 +53,16 @@ struct service {
 	/* more events; 0, or an exit code.  NULL: none */
 	int		(*begin)(struct event_base *, void *arg);
 	void		(*end)(void *arg);	/* before the events go */
-	event_callback_fn stop;		/* at SIGTERM; NULL: end at once */
+	event_callback_fn stop;		/* at SIGTERM; NULL: end promptly */
 	void		*arg;
 	int		 fd;		/* listening; -1 before that */
 	/* service.c's own */
 	struct evhttp	*http;
-	struct evhttp_bound_socket *bound;
+	struct event_base *base;
+	struct evhttp_bound_socket *bound;	/* NULL once it is closed */
+	uint16_t	 bound_port;	/* in network byte order */
+	int		 highest_fd;	/* of its clients, or higher */
+	int		 ending_ms;	/* since SIGTERM */
 	char		*host;		/* of listen */
 	uint16_t	 port;
 	bool		 is_started;	/* --service: by payonced */
@@ -103,6 +107,24 @@ void	 service_confine_server(const struct cli *, const struct conf *,
 /* For `payonce fetch`, which writes artifacts. */
 void	 service_confine_fetch(const struct conf *);
 
+/* listener.c */
+
+/*
+ * payonced keeps the console's socket open across a reload.  As this descriptor
+ * it passes that socket, or else a channel on which it expects a new one.
+ */
+#define LISTENER_FD	3
+
+/* Takes over the socket.  Returns the channel, or -1. */
+int	 listener_inherit(struct service *);
+/* Sends the socket, and closes the channel. */
+void	 listener_share(const struct service *, int *channel);
+bool	 listener_open(struct service *);
+/* Accepts no more connections.  Those that are open are still served. */
+void	 listener_close(struct service *);
+/* After listener_close(): whether any is still open. */
+bool	 listener_has_clients(struct service *);
+
 /* service.c: 0, or an exit code after saying why not */
 
 /* service_main() takes a leading -c or -d and runs the verb. */
@@ -112,7 +134,7 @@ int	 service_drop(struct cli *, const struct conf *);
 /* service_enter() opens the log, and ties our life to payonced's. */
 int	 service_enter(struct cli *, struct service *);
 bool	 service_is_loopback(const char *listen);
-/* service_bind() replaces fd; service_run() calls it where there is none. */
+/* service_bind() replaces fd, which service_run() needs. */
 int	 service_bind(struct cli *, struct service *);
 /* service_connect() opens cli->db; role and settings apply per transaction. */
 int	 service_connect(struct cli *, const char *role,

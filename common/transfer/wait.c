@@ -6,6 +6,7 @@
 #include <event2/event.h>
 
 #include "common/err.h"
+#include "common/evloop.h"
 #include "common/fdutil.h"
 
 struct waiting {
@@ -30,7 +31,7 @@ int
 http_wait(const struct provider *p, enum http_use kind, struct request *r,
     int fd, struct http_call *c)
 {
-	struct waiting	 w = { event_base_new(), fd };
+	struct waiting	 w = { evloop_new(), fd };
 	struct http	*http = NULL;
 	int		 rc;
 

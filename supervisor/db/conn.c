@@ -147,17 +147,24 @@ conn_on_connected(void *arg, PGconn *pg)
 	db_on_ready(c);
 }
 
-void
-conn_connect(struct db_conn *c)
+struct connector *
+conn_start(struct event_base *base, const char *database,
+    connector_handler *handler, void *arg)
 {
 	const char *const keys[] = { "dbname", "fallback_application_name",
 	    "client_encoding", "keepalives_idle", NULL };
-	const char *const values[] = { c->db->super->conf->database,
-	    "payonced", "UTF8", "30", NULL };
+	const char *const values[] = { database, "payonced", "UTF8", "30",
+	    NULL };
 
+	return connector_start(base, keys, values, handler, arg);
+}
+
+void
+conn_connect(struct db_conn *c)
+{
 	c->state = CONN_CONNECTING;
-	c->connector = connector_start(c->db->super->base, keys, values,
-	    conn_on_connected, c);
+	c->connector = conn_start(c->db->super->base,
+	    c->db->super->conf->database, conn_on_connected, c);
 	if (c->connector == NULL)
 		conn_lose(c, "cannot start a thread");
 }

@@ -6,6 +6,7 @@
 
 #include <event2/event.h>
 
+#include "sql/connect.h"
 #include "supervisor/db/db.h"
 
 enum conn_state {
@@ -53,6 +54,8 @@ struct db {
 /* conn.c */
 int	 conn_init(struct db_conn *, struct db *, int index);
 void	 conn_done(struct db_conn *);
+struct connector *conn_start(struct event_base *, const char *database,
+	    connector_handler *, void *arg);
 void	 conn_connect(struct db_conn *);
 void	 conn_renew(struct db_conn *);	/* only when it is idle */
 /* conn_send() puts a statement out; PO_EIO: the connection is lost now. */

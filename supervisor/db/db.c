@@ -101,6 +101,24 @@ db_renew(struct db *db)
 			conn_renew(&db->conns[i]);
 }
 
+void
+db_reconnect(struct db *db)
+{
+	for (struct db_conn *c = db->conns; c <= &db->conns[DB_CONNS]; c++)
+		if (c->state == CONN_IDLE || c->state == CONN_BUSY)
+			conn_lose(c, "`database` has changed");
+		else
+			conn_renew(c);
+}
+
+void
+db_cancel(struct db *db, const char *name)
+{
+	for (struct db_conn *c = db->conns; c < &db->conns[DB_CONNS]; c++)
+		if (c->call != NULL && strcmp(c->call->name, name) == 0)
+			conn_cancel(c);
+}
+
 struct db_queues *
 db_queues(struct db *db)
 {

@@ -172,6 +172,10 @@ void	 db_start(struct db *);
 void	 db_renew(struct db *);
 void	 db_check(struct db *);		/* at the tick: deadlines */
 bool	 db_is_up(const struct db *);
+/* Drops all connections, as a failure of the network would. */
+void	 db_reconnect(struct db *);
+/* Asks the server to cancel the calls of that name that are in flight. */
+void	 db_cancel(struct db *, const char *name);
 bool	 db_is_quiet(const struct db *);	/* nothing queued, in flight */
 struct db_queues	*db_queues(struct db *);
 /* db_sqlstate() is the last error's code, "" before the first one. */

@@ -116,9 +116,12 @@ bool	 spawn_may_fork(const struct super *);
 struct conf;
 pid_t	 spawn_function(struct super *,
 	    int (*fn)(const struct conf *, const char *), const char *arg);
-/* spawn_service() is the pid of `payonce NAME`, or -1 with errno. */
+/*
+ * spawn_service() is the pid of `payonce NAME`, or -1 with errno.  Unless fd is
+ * -1, it becomes descriptor 3.
+ */
 pid_t		 spawn_service(struct super *, const char *program,
-		    const char *name);
+		    const char *name, int fd);
 
 /* channel.c */
 int		 child_open(struct child *, int fd);

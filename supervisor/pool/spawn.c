@@ -36,6 +36,7 @@ struct spawn_words {
 	const char	*argv[20];
 	char		*env[5];
 	char		*secret;
+	bool		 keeps_stderr;
 };
 
 static void
@@ -74,6 +75,7 @@ words_init(struct spawn_words *w, const struct pool *p)
 	size_t n = 0;
 
 	memset(w, 0, sizeof(*w));
+	w->keeps_stderr = super->is_foreground;
 	w->argv[n++] = super->conf->worker_path;
 	w->argv[n++] = "-r";
 	w->argv[n++] = role_name(p->role);
@@ -141,13 +143,15 @@ become(const struct spawn_words *w, const char *worker, int fd)
 			spawn_fail(worker, "its channel", EXIT_CODE_FATAL);
 	} else if (fd != -1 && dup2(fd, PROTO_FD) != PROTO_FD)
 		spawn_fail(worker, "its channel", EXIT_CODE_FATAL);
+	/* Until we are ready, stderr may be a pipe that our starter reads. */
 	null = open("/dev/null", O_RDWR);
 	if (null == -1 || dup2(null, STDIN_FILENO) == -1 ||
-	    dup2(null, STDOUT_FILENO) == -1)
+	    dup2(null, STDOUT_FILENO) == -1 ||
+	    (!w->keeps_stderr && dup2(null, STDERR_FILENO) == -1))
 		spawn_fail(worker, "/dev/null", EXIT_CODE_FATAL);
 	closefrom(fd == -1 ? PROTO_FD : PROTO_FD + 1);
 	(void)execve(w->argv[0], (char *const *)(uintptr_t)w->argv,
-	    fd == -1 ? environ : w->env);
+	    w->env[0] == NULL ? environ : w->env);
 	/* the program is not runnable */
 	spawn_fail(worker, w->argv[0], EXIT_CODE_CONFIG);
 }
@@ -268,28 +272,30 @@ child_spawn_check(struct pool *p,
 }
 
 static pid_t
-spawn_command(struct spawn_words *w)
+spawn_command(const struct super *super, struct spawn_words *w, int fd)
 {
 	const pid_t self = getpid();
 	sigset_t mask;
 	pid_t pid = -1;
 
+	w->keeps_stderr = super->is_foreground;
 	if ((pid = fork_deaf(&mask)) == 0) {
 		if (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || getppid() != self)
 			_exit(EXIT_CODE_ORPHAN);
-		become(w, w->argv[3], -1);
+		become(w, w->argv[3], fd);
 	}
 	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
 	return pid;
 }
 
 pid_t
-spawn_service(struct super *super, const char *program, const char *name)
+spawn_service(struct super *super, const char *program, const char *name,
+    int fd)
 {
 	struct spawn_words w = { .argv = { program, "-c", super->conf_path,
 	    name, "--service", super->is_foreground ? "--stderr" : NULL } };
 
-	return spawn_command(&w);
+	return spawn_command(super, &w, fd);
 }
 
 pid_t
@@ -302,7 +308,7 @@ spawn_fetch(struct super *super, int64_t task, const char *body)
 
 	(void)snprintf(id, sizeof(id), "%lld", (long long)task);
 	if (program != NULL)
-		pid = spawn_command(&w);
+		pid = spawn_command(super, &w, -1);
 	mem_free(program);
 	return pid;
 }
@@ -313,7 +319,7 @@ spawn_purge(struct super *super)
 	char *program = locate_command();
 	struct spawn_words w = { .argv = { program, "-c", super->conf_path,
 	    "purge", "--expired" } };
-	const pid_t pid = program != NULL ? spawn_command(&w) : -1;
+	const pid_t pid = program != NULL ? spawn_command(super, &w, -1) : -1;
 
 	mem_free(program);
 	return pid;

@@ -37,6 +37,7 @@
 #define SINCE_MARGIN_S	60	/* the clock may have been set a little */
 #define SETTLE_MS	500
 #define BEAT_MAX_MS	60000
+#define BEAT_SLOW_MS	500
 
 static int	history_parse(struct super *, char *text);
 static void	history_note_time(struct super *);
@@ -444,16 +445,15 @@ void
 history_beat(struct super *super)
 {
 	intptr_t beacon = super->history.beacon + 1;
-	int64_t every_ms = (int64_t)super->conf->lease_s * 1000 / 3;
 	struct db_call *c = NULL;
 	struct array local;
 	struct buf all;
 
-	/* An earlier heartbeat may overtake the one that announces a stop. */
-	if (super->state >= SUPER_STOPPING && every_ms > SUPER_TICK_MS)
-		every_ms = SUPER_TICK_MS;
-	super->history.next_beat = mono_add_ms(mono_now(),
-	    every_ms < BEAT_MAX_MS ? every_ms : BEAT_MAX_MS);
+	/* One is open at a time, and its result schedules the next. */
+	super->history.next_beat = mono_add_ms(mono_now(), BEAT_MAX_MS);
+	super->history.is_beat_stale = mono_is_set(super->history.beat_since);
+	if (super->history.is_beat_stale)
+		return;
 	buf_init(&all, (size_t)1 << 20);
 	array_init(&local, (size_t)1 << 20);
 	if (history_put_kinds(super, &all, &local) == 0)
@@ -474,6 +474,24 @@ history_beat(struct super *super)
 	if (db_call_send(super->db, &c, history_on_beat, (void *)beacon) != 0)
 		super->history.next_beat = mono_add_ms(mono_now(),
 		    SUPER_TICK_MS);
+	else
+		super->history.beat_since = mono_now();
+}
+
+void
+history_cancel_beat(struct super *super)
+{
+	struct history *h = &super->history;
+
+	if (!mono_is_set(h->beat_since))
+		return;
+	if (mono_diff_ms(mono_now(), h->beat_since) >= BEAT_SLOW_MS) {
+		log_info("canceling a slow heartbeat in order to stop");
+		db_cancel(super->db, "host_seen");
+		h->beat_since = mono_now();	/* A cancel may get lost. */
+	}
+	wake_within(super, BEAT_SLOW_MS - mono_diff_ms(mono_now(),
+	    h->beat_since));
 }
 
 /*
@@ -504,11 +522,15 @@ static void
 history_on_beat(struct super *super, enum db_outcome outcome, PGresult *res,
     void *arg)
 {
+	struct history *h = &super->history;
+	const int64_t wait_ms = outcome != DB_OK ? SUPER_TICK_MS :
+	    h->is_beat_stale ? 0 : (int64_t)super->conf->lease_s * 1000 / 3;
+
+	h->beat_since = (struct mono){ .ns = 0 };
+	h->next_beat = mono_add_ms(mono_now(),
+	    wait_ms < BEAT_MAX_MS ? wait_ms : BEAT_MAX_MS);
 	if (outcome == DB_OK && !PQgetisnull(res, 0, 1))
 		purged_sweep(super, PQgetvalue(res, 0, 1));
 	if (outcome == DB_OK)
 		history_confirm(super, (intptr_t)arg);
-	else
-		super->history.next_beat = mono_add_ms(mono_now(),
-		    SUPER_TICK_MS);
 }

@@ -34,6 +34,8 @@ struct history {
 	bool		 is_told;	/* it has all that our receipts know */
 	bool		 is_behind;	/* a receipt knows better */
 	struct mono	 next_beat;
+	struct mono	 beat_since;	/* set while a heartbeat is open */
+	bool		 is_beat_stale;	/* limits have changed since then */
 
 	/* receipts.c */
 	struct receipts	*round;		/* under way, or NULL */
@@ -55,6 +57,8 @@ void	 history_done(struct super *);
 void	 history_run(struct super *);
 /* history_beat() tells the others that we live, and which kinds we serve. */
 void	 history_beat(struct super *);
+/* Cancels a slow heartbeat, for which a stopping host need not wait. */
+void	 history_cancel_beat(struct super *);
 /* rules_tell() is for a reload; a new session brings the rules by itself. */
 void	 rules_tell(struct super *);
 

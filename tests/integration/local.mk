@@ -25,6 +25,8 @@ TESTS += $(life_programs) $(sql_programs)
 
 TESTS += tests/integration/sql/t_laws.py
 EXTRA_DIST += tests/integration/sql/t_laws.py
+CI_TESTS += tests/integration/life/t_operation.py
+EXTRA_DIST += tests/integration/life/t_operation.py
 
 # These fill large tables to check the plans of queries.
 plan_programs = \
