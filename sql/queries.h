@@ -103,8 +103,10 @@
 	"THEN sum(at_risk) END"
 #define SPEND_TODAY	"(now() AT TIME ZONE 'UTC')::date"
 #define SPEND_EXISTS	"(sum(attempts) <> 0 OR sum(spent) <> 0)"
-#define SPEND_SUM_TODAY	SPEND_SUM("day = " SPEND_TODAY)
-#define SPEND_SUM_MONTH	SPEND_SUM("day >= date_trunc('month', " SPEND_TODAY ")")
+/* A subquery is evaluated once, and not for each row. */
+#define SPEND_SUM_TODAY	SPEND_SUM("day = (SELECT " SPEND_TODAY ")")
+#define SPEND_SUM_MONTH							\
+	SPEND_SUM("day >= (SELECT payonce.period_start('month'))")
 
 /*
  * Who owns the schema, or will: a superuser makes it for the owner of the

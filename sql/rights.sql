@@ -33,7 +33,7 @@ GRANT EXECUTE ON FUNCTION payonce.count_open(), payonce.host_of(text),
     payonce.output_tokens, payonce.budget_amounts, payonce.limit_report,
     payonce.answer, payonce.read_answer, payonce.judge_answer,
     payonce.period_start(text), payonce.period_end(text),
-    payonce.budget_used(payonce.budget, text), payonce.budget_ended, payonce.id_at
+    payonce.budget_used(payonce.budget, text), payonce.id_at
     TO payonce_app, payonce_supervisor, payonce_operator, payonce_reader;
 
 GRANT EXECUTE ON FUNCTION

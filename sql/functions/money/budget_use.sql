@@ -1,30 +1,5 @@
 -- budget_use.sql - what a budget has used.  No sum reads days before its period.
 
--- What the ended tasks of a budget have cost.  A job's budget in payonce.conf has no
--- such sum, and budget_used() adds up its tasks.
-CREATE OR REPLACE FUNCTION payonce.budget_ended(b payonce.budget, p_customer text)
-RETURNS numeric LANGUAGE plpgsql STABLE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
-AS $$
-DECLARE
-	v_since	date := payonce.period_start(b.per);
-BEGIN
-	IF b.job_id IS NOT NULL THEN
-		RETURN (SELECT coalesce(sum(s.spent), 0) FROM payonce.run_spend s
-		    WHERE s.job_id = b.job_id AND s.currency = b.currency);
-	ELSIF b.customer IS NOT NULL THEN
-		RETURN (SELECT coalesce(sum(d.spent), 0) FROM payonce.spend_day d
-		    WHERE d.customer = p_customer AND d.day >= v_since
-		      AND payonce.budget_counts(b, d.kind, d.provider, d.currency));
-	ELSIF b.per = 'ever' THEN
-		RETURN (SELECT coalesce(sum(e.spent), 0) FROM payonce.spend_ever e
-		    WHERE payonce.budget_counts(b, e.kind, e.provider, e.currency));
-	END IF;
-	RETURN (SELECT coalesce(sum(d.spent), 0) FROM payonce.spend_day d
-	    WHERE d.day >= v_since AND payonce.budget_counts(b, d.kind, d.provider, d.currency));
-END $$;
-
 -- Whether a budget counts an amount, apart from its day, customer and job.
 CREATE OR REPLACE FUNCTION payonce.budget_counts(b payonce.budget, p_kind text,
     p_provider text, p_currency text) RETURNS boolean
@@ -36,7 +11,8 @@ LANGUAGE sql IMMUTABLE AS $$
 $$;
 
 -- What a budget has spent in its period, and what is reserved: the estimates of the
--- attempts that are in flight or lost.
+-- attempts that are in flight or lost.  Each budget gets a plan of its own, because a
+-- generic one cannot know that b.customer is set.
 CREATE OR REPLACE FUNCTION payonce.budget_used(b payonce.budget, p_customer text,
     OUT spent numeric, OUT reserved numeric)
 LANGUAGE plpgsql STABLE SECURITY DEFINER
@@ -45,6 +21,7 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER
 AS $$
 DECLARE
 	v_since	date := payonce.period_start(b.per);
+	v_ended	numeric;
 BEGIN
 	IF b.by_host IN ('payonce run', 'payonce batch') THEN
 		SELECT * INTO spent, reserved FROM payonce.run_used(b.job_id);
@@ -55,7 +32,15 @@ BEGIN
 		   AND coalesce(a.currency, 'USD') = b.currency
 		   AND (a.at AT TIME ZONE 'UTC')::date >= v_since;
 	ELSE
-		SELECT payonce.budget_ended(b, p_customer) + coalesce(sum(o.spent - o.estimated), 0),
+		IF b.per = 'ever' AND b.customer IS NULL THEN
+			SELECT sum(e.spent) INTO v_ended FROM payonce.spend_ever e
+			 WHERE payonce.budget_counts(b, e.kind, e.provider, e.currency);
+		ELSE
+			SELECT sum(d.spent) INTO v_ended FROM payonce.spend_day d
+			 WHERE d.day >= v_since AND (b.customer IS NULL OR d.customer = p_customer)
+			   AND payonce.budget_counts(b, d.kind, d.provider, d.currency);
+		END IF;
+		SELECT coalesce(v_ended, 0) + coalesce(sum(o.spent - o.estimated), 0),
 		    coalesce(sum(o.reserved), 0)
 		  INTO spent, reserved FROM payonce.spend_open o
 		 WHERE o.day >= v_since AND (b.customer IS NULL OR o.customer = p_customer)
@@ -64,31 +49,31 @@ BEGIN
 END $$;
 
 -- budget_used() for every budget but those for each customer.  There may be thousands of
--- limits of customers, runs and batches, so the open attempts are read once for them all.
+-- customers' limits for a day or a month (by_host is ''), and of limits of runs and
+-- batches, so those are added up together.
 CREATE OR REPLACE VIEW payonce.budget_use AS
 SELECT b.name, b.customer, u.spent, u.reserved
   FROM payonce.budget b, payonce.budget_used(b, b.customer) u
- WHERE CASE WHEN b.job_id IS NULL THEN b.by_host <> '' AND b.customer IS DISTINCT FROM '*'
-	ELSE b.by_host NOT IN ('payonce run', 'payonce batch') END
+ WHERE CASE WHEN b.job_id IS NOT NULL THEN b.by_host NOT IN ('payonce run', 'payonce batch')
+	WHEN b.by_host = '' THEN b.per = 'ever' ELSE b.customer IS DISTINCT FROM '*' END
 UNION ALL
-SELECT b.name, b.customer,
-    payonce.budget_ended(b, b.customer) + coalesce(sum(o.spent - o.estimated), 0),
-    coalesce(sum(o.reserved), 0)
+SELECT b.name, b.customer, coalesce(sum(s.spent + s.at_risk - s.reserved), 0),
+    coalesce(sum(s.reserved), 0)
   FROM payonce.budget b
-  LEFT JOIN (SELECT * FROM payonce.spend_open s WHERE s.day BETWEEN (
-	SELECT min(payonce.period_start(c.per)) FROM payonce.budget c
-	 WHERE c.customer IS NOT NULL) AND 'infinity' OFFSET 0) o ON o.customer = b.customer
-   AND o.day >= payonce.period_start(b.per) AND coalesce(o.currency, 'USD') = b.currency
-   AND (b.kind IS NULL OR o.kind = b.kind) AND (b.provider IS NULL OR o.provider = b.provider)
- WHERE b.job_id IS NULL AND b.by_host = ''
+  LEFT JOIN payonce.spend_part s ON s.customer = b.customer
+   AND s.day >= payonce.period_start('month')
+   AND (b.per = 'month' OR s.day >= (SELECT payonce.period_start('day')))
+   AND coalesce(s.currency, 'USD') = b.currency
+   AND (b.kind IS NULL OR s.kind = b.kind) AND (b.provider IS NULL OR s.provider = b.provider)
+ WHERE b.job_id IS NULL AND b.by_host = '' AND b.per <> 'ever'
  GROUP BY b.name
 UNION ALL
-SELECT b.name, b.customer,
-    payonce.budget_ended(b, NULL) + coalesce(sum(o.spent - o.estimated), 0),
-    coalesce(sum(o.reserved), 0)
-  FROM payonce.budget b
-  LEFT JOIN (TABLE payonce.spend_open OFFSET 0) o ON o.job_id = b.job_id
-   AND coalesce(o.currency, 'USD') = b.currency
+SELECT b.name, NULL::text, coalesce(sum(s.spent), 0), coalesce(sum(s.reserved), 0)
+  FROM payonce.budget b LEFT JOIN (
+	SELECT r.job_id, r.currency, r.spent, 0 AS reserved FROM payonce.run_spend r
+	UNION ALL
+	SELECT o.job_id, coalesce(o.currency, 'USD'), o.spent - o.estimated, o.reserved
+	  FROM payonce.spend_open o) s USING (job_id, currency)
  WHERE b.by_host IN ('payonce run', 'payonce batch')
  GROUP BY b.name;
 
