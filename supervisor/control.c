@@ -23,7 +23,6 @@
 
 #include "common/buf.h"
 #include "common/err.h"
-#include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
@@ -32,6 +31,7 @@
 #define CONTROL_CLIENTS_MAX	8
 #define CONTROL_ANSWER_MAX	((size_t)1 << 20)
 #define CONTROL_PATIENCE_MS	5000
+#define CONTROL_REST_MS		1000	/* without a descriptor */
 
 enum control_client_state {
 	CLIENT_READING,		/* until its line is here, or a few seconds */
@@ -229,8 +229,8 @@ control_on_error(struct evconnlistener *listener, void *arg)
 {
 	struct control *c = arg;
 
-	evloop_accept_failed("control");
-	c->rests_until = mono_add_ms(mono_now(), EVLOOP_ACCEPT_PAUSE_MS);
+	log_warn("control: cannot accept a connection; retrying");
+	c->rests_until = mono_add_ms(mono_now(), CONTROL_REST_MS);
 	(void)evconnlistener_disable(listener);
 }
 
