@@ -182,6 +182,8 @@ libcli_a_SOURCES = \
 	cli/run/command.c \
 	cli/run/keyring.c \
 	cli/run/keyring.h \
+	cli/run/keys.c \
+	cli/run/keys.h \
 	cli/run/map.c \
 	cli/run/notes.c \
 	cli/run/objects.c \

@@ -85,7 +85,7 @@ const struct verb verbs[] = {
 	    "time:\n            lists the matching tasks, and asks\n" },
 	{ "console", cmd_server, CONSOLE_USAGE },
 	{ "gateway", cmd_server, GATEWAY_USAGE },
-	{ "cancel", cmd_cancel, "ID | --job N",
+	{ "cancel", cmd_cancel, "ID... | --job N",
 	    "cancel a task, at its provider if it was sent", NULL },
 	{ "status", cmd_status, "[--events]",
 	    "summarize queues, holds, hosts and spend", NULL },

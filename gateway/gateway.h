@@ -42,6 +42,7 @@ struct lane {
 struct vendor_key {
 	char	 digest[SHA256_TEXT];
 	char	*index;			/* see provider/protected.h */
+	int64_t	 stamp;			/* see conf_stamp_key() */
 	bool	 is_adopted;		/* a request must present it */
 };
 

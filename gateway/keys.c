@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/conf/runs.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/log.h"
@@ -176,7 +177,8 @@ keys_read_vendors(struct gateway *g)
 		if (conf->kinds[i].account != &conf->kinds[i])
 			continue;
 		path = conf_secret_path(conf, conf->kinds[i].provider);
-		if (path != NULL && access(path, F_OK) == 0 &&
+		g->vendor_keys[i].stamp = conf_stamp_key(path);
+		if (g->vendor_keys[i].stamp != 0 &&
 		    confine_read_secret(path, &key, &len) == 0) {
 			(void)sha256_text(key, len, g->vendor_keys[i].digest);
 			add_digests(g, &conf->kinds[i], key);

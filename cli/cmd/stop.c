@@ -140,26 +140,15 @@ cancel_say_once(struct cli *cli, struct cancel *c, const PGresult *res, int row)
 	return cancel_tell_batch(cli, c, carrier);
 }
 
-int
-cmd_cancel(struct cli *cli, int argc, char **argv)
+/* Cancels c.task or c.job, and says what came of it. */
+static int
+cancel_and_say(struct cli *cli, struct cancel c)
 {
-	struct cancel	 c = { .looks = CANCEL_LOOKS };
 	PGresult	*res;
-	const char	*job = NULL, *answer;
-	const struct opt opts[] = {
-		OPT("job", "N", &job, "all its tasks that have not ended"),
-		OPT("key-file", "FILE", &c.key_file, "the key, if a stopped "
-		    "private instance must tell the vendor") };
+	const char	*job = c.job, *answer;
 	char		 next[64];
 	int		 i, rc, said;
 
-	if ((rc = opts_task_or_job(cli, argc, argv, opts, 2)) < 0)
-		return opts_status(rc);
-	if ((rc = db_open(cli)) != 0)
-		return rc;
-	wait_start(cli);
-	if ((c.job = job) == NULL)
-		c.task = argv[0];
 	if ((res = db_query(cli, job != NULL ? cancel_job_sql : cancel_sql, 1,
 	    job != NULL ? &job : &c.task)) == NULL)
 		return EXIT_CODE_FAILED;
@@ -189,6 +178,53 @@ cmd_cancel(struct cli *cli, int argc, char **argv)
 	}
 	PQclear(res);
 	return rc;
+}
+
+/* A mistyped id cancels nothing.  The end of a queue goes first. */
+static int
+cancel_each(struct cli *cli, struct cancel c, char **words, int count)
+{
+	char	 number[24];
+	int64_t	 id = 0;
+	int	 i, rc = 0;
+
+	for (i = 0; rc == 0 && i < count; i++)
+		rc = opts_task(cli, words[i], &id);
+	if (rc != 0 || (rc = db_open(cli)) != 0)
+		return rc;
+	wait_start(cli);
+	c.task = number;
+	while (count-- > 0) {
+		if (opts_task(cli, words[count], &id) != 0)
+			return EXIT_CODE_FAILED;
+		(void)snprintf(number, sizeof(number), "%lld", (long long)id);
+		if (cancel_and_say(cli, c) != 0)
+			rc = EXIT_CODE_FAILED;
+	}
+	return rc;
+}
+
+int
+cmd_cancel(struct cli *cli, int argc, char **argv)
+{
+	struct cancel	 c = { .looks = CANCEL_LOOKS };
+	const struct opt opts[] = {
+		OPT("job", "N", &c.job, "all its tasks that have not ended"),
+		OPT("key-file", "FILE", &c.key_file, "the key, if a stopped "
+		    "private instance must tell the vendor") };
+	int		 n, rc;
+
+	if ((n = opts_parse(cli, argc, argv, opts, 2, 0, argc)) < 0)
+		return opts_status(n);
+	if ((n > 0) == (c.job != NULL))
+		return cli_usage(cli, n > 0 ? "name a task or a job, not both" :
+		    "an argument is missing: the task's id");
+	if (n > 0)
+		return cancel_each(cli, c, argv, n);
+	if ((rc = opts_job(cli, &c.job)) != 0 || (rc = db_open(cli)) != 0)
+		return rc;
+	wait_start(cli);
+	return cancel_and_say(cli, c);
 }
 
 /*

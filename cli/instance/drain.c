@@ -23,19 +23,28 @@ enum { ACCOUNTS_MAX = 1 << 16, REFUSAL_GRACE_MS = 5000, MARK_MS = 1000 };
 	"status IN (" statuses ") AND kind = ANY (string_to_array($1, ' ')) " \
 	"AND NOT payonce.is_stopped(t, s) AND NOT payonce.is_batch_row(t) "
 
+/* $2 is the run whose jobs are not waited for; '' for a batch; or NULL. */
+#define IS_LEFT	"($2 = '' OR job_id IN (SELECT job_id FROM payonce.run " \
+		"WHERE name = $2)) IS TRUE"
+
 /*
  * A look-up has another lease than the request that it looks for.  A stopped
  * job's unmarked task counts only at first ($3), while a mark may be under way.
+ * A vendor that cannot be reached must not keep the keys on disk.
  */
 static const char	calls_sql[] =
-    "SELECT count(*) > 0 AS has_calls, "
+    "SELECT count(*) > 0 OR EXISTS (SELECT FROM (SELECT job_id, array_agg(id) "
+    "AS ids" OPEN_CALLS("'PENDING'") "AND NOT payonce.is_unreached(reason) "
+    "AND NOT " IS_LEFT " GROUP BY 1) j, payonce.queued_jobs(job_id) q "
+    "WHERE q.id = ANY (ids) AND NOT is_blocked) AS has_calls, "
     "bool_or(status = 'RUNNING' AND lease_token = mark_token AND "
     "lease_expires_at > now()) AS has_request, "
     "bool_and(payonce.refuses_key(last_error) IS TRUE) AS is_refused, "
-    "NOT $2 AND payonce.run_awaits_response() AS awaits_response"
+    "$2 IS NULL AND payonce.run_awaits_response() AS awaits_response"
     OPEN_CALLS("'RUNNING', 'SUBMITTED'")
-    "AND (status = 'RUNNING' OR result IS NOT NULL OR NOT $2) AND ($3 OR "
-    "submit_started_at IS NOT NULL OR (job_id = ANY (s.jobs)) IS NOT TRUE)";
+    "AND (status = 'RUNNING' OR result IS NOT NULL OR NOT " IS_LEFT ") "
+    "AND ($3 OR submit_started_at IS NOT NULL OR "
+    "(job_id = ANY (s.jobs)) IS NOT TRUE)";
 
 static struct cli *
 reconnect(const struct drain *d)
@@ -68,8 +77,9 @@ bool
 drain_has_calls(struct drain *d)
 {
 	const char	*params[] = { d->plan->kinds,
-			    d->leaves_jobs ? "t" : "f", mono_diff_ms(mono_now(),
-			    d->began_at) < MARK_MS ? "t" : "f" };
+			    d->leaves_jobs ? d->run : NULL,
+			    mono_diff_ms(mono_now(), d->began_at) < MARK_MS ?
+			    "t" : "f" };
 	PGresult	*res;
 	bool		 has_calls;
 
@@ -154,37 +164,65 @@ has_accounts(const struct drain *d)
 	return len == strlen(d->accounts);
 }
 
+/*
+ * Tells a command what it has done to the collection of these jobs, an SQL
+ * array.  own is a run that is about to take over its calls, or NULL.
+ */
+static void
+say_collection(const struct site *s, const char *jobs, bool continues,
+    const char *own)
+{
+	PGresult	*res = db_query(s->cli, "SELECT coalesce(r.name, "
+	    "f.label) AS name, u.advice FROM payonce.uncollected() u LEFT JOIN "
+	    "payonce.run r USING (job_id) LEFT JOIN payonce.batch_folder f "
+	    "USING (job_id) WHERE job_id = ANY ($1) AND (r.name = $2) IS NOT "
+	    "TRUE", 2, (const char *[]){ jobs, own });
+
+	for (int i = 0; i < PQntuples(res); i++)
+		if (!continues)
+			cli_fail(s->cli, NULL, "note: this command has ended "
+			    "the background collection of %s. %s",
+			    db_text(res, i, "name"), db_text(res, i, "advice"));
+		else if (s->guest[0] == '\0')
+			cli_fail(s->cli, NULL, "note: the sent requests of %s "
+			    "are still being collected, and count toward the "
+			    "concurrency", db_text(res, i, "name"));
+	PQclear(res);
+}
+
 void
 drain_resume(struct drain *d, bool has_plan)
 {
-	const struct site	*s = d->plan->site;
-	const char		*jobs = d->jobs, *name;
-	PGresult		*res;
-	bool			 continues;
+	const char	*jobs = d->jobs;
+	bool		 continues;
 
 	if (jobs == NULL)
 		return;
 	continues = has_plan && !plan_only_replays(d->plan) && has_accounts(d);
 	if (continues)
-		PQclear(db_query(s->cli, "SELECT payonce.collect_jobs($1)", 1,
-		    &jobs));
-	res = db_query(s->cli, "SELECT coalesce(r.name, f.label) AS name, u.* "
-	    "FROM payonce.uncollected() u LEFT JOIN payonce.run r USING "
-	    "(job_id) LEFT JOIN payonce.batch_folder f USING (job_id) WHERE "
-	    "job_id = ANY ($1)", 1, &jobs);
-	for (int i = 0; i < PQntuples(res); i++) {
-		name = db_text(res, i, "name");
-		if (!continues)
-			cli_fail(s->cli, NULL, "note: this command has ended "
-			    "the background collection of %s. %s", name,
-			    db_text(res, i, "advice"));
-		else if (s->guest[0] == '\0')
-			cli_fail(s->cli, NULL, "note: the sent requests of %s "
-			    "are still being collected, and count toward the "
-			    "concurrency", name);
-	}
-	PQclear(res);
+		PQclear(db_query(d->plan->site->cli, "SELECT "
+		    "payonce.collect_jobs($1)", 1, &jobs));
+	say_collection(d->plan->site, jobs, continues, NULL);
 	drain_done(d);
+}
+
+int
+drain_end_kinds(struct plan *p, const char *kinds, const char *own)
+{
+	PGresult	*res = db_query(reconnect(&(struct drain){ .plan = p }),
+			    "SELECT * FROM payonce.stop_kinds(string_to_array("
+			    "$1, ' '))", 1, &kinds);
+	const char	*busy;
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	busy = db_text(res, 0, "busy_run");
+	(void)strlcpy(p->busy_run, busy != NULL ? busy : "",
+	    sizeof(p->busy_run));
+	if (busy == NULL)
+		say_collection(p->site, db_text(res, 0, "jobs"), false, own);
+	PQclear(res);
+	return p->busy_run[0] != '\0' ? PLAN_BUSY : 0;
 }
 
 void

@@ -9,6 +9,7 @@
 struct drain {
 	struct plan	*plan;
 	bool		 leaves_jobs;	/* the last buyer wants no more polls */
+	char		 run[RUN_NAME_MAX + 1];	/* its name, or "" */
 	struct mono	 began_at;
 	struct mono	 requested_at;	/* a paid request was last in flight */
 	struct mono	 accepted_at;	/* a call's key was last not refused */
@@ -28,6 +29,11 @@ void	drain_remove_all_keys(struct drain *);
 void	drain_suspend(struct drain *);
 /* Continues that under the new plan if it can, and else says what is left. */
 void	drain_resume(struct drain *, bool has_plan);
+/*
+ * Ends the collection for these kinds before their key is replaced, and says
+ * what is left of each run but own, which may be NULL.  May return PLAN_BUSY.
+ */
+int	drain_end_kinds(struct plan *, const char *kinds, const char *own);
 void	drain_done(struct drain *);
 /* Earlier releases did not store when the results of a kind expire. */
 int	drain_learn_expiry(const struct site *);

@@ -28,6 +28,7 @@ struct wait {
 	char		 last[24];	/* "": no task was read yet */
 	int		 signals;	/* at the last message; -1: none yet */
 	bool		 has_said_error;
+	bool		 has_stopped;	/* the job, so that it buys no more */
 	bool		 is_polled;	/* a worker has the key for that */
 };
 
@@ -57,22 +58,27 @@ ending_expect_kill(struct instance *o)
 static void
 say_wait(struct wait *w, const PGresult *res)
 {
-	const long long	 requests = db_i64(res, 0, "requests", 0);
-	const long long	 jobs = w->is_polled ? db_i64(res, 0, "jobs", 0) : 0;
+	static const char *const nouns[] = { "response", "accepted job",
+				    "queued job" };
+	const long long		 counts[] = { db_i64(res, 0, "requests", 0),
+				    w->is_polled ? db_i64(res, 0, "jobs", 0) :
+				    0, db_i64(res, 0, "queued", 0) };
+	const char		*before = "payonce: waiting for";
 
 	w->signals = wait_count_signals();
-	(void)fputs("payonce: waiting for ", stderr);
-	if (requests > 0)
-		(void)fprintf(stderr, "%lld response%s%s", requests,
-		    requests == 1 ? "" : "s", jobs > 0 ? " and " : "");
-	if (jobs > 0)
-		(void)fprintf(stderr, "%lld accepted job%s", jobs,
-		    jobs == 1 ? "" : "s");
-	(void)fprintf(stderr, ", because %s; nothing new is bought. %s ends "
-	    "the wait%s.\n", w->instance->has_stop_option ? "of --stop" :
-	    "the container ends with this command", w->signals > 0 ?
-	    "Another signal" : "A second signal", requests > 0 ?
-	    ", and may lose what is paid for" : "");
+	for (size_t i = 0; i < sizeof(nouns) / sizeof(*nouns); i++)
+		if (counts[i] > 0) {
+			(void)fprintf(stderr, "%s %lld %s%s", before, counts[i],
+			    nouns[i], counts[i] == 1 ? "" : "s");
+			before = " and";
+		}
+	(void)fprintf(stderr, ", because %s; %s. %s ends the wait%s.\n",
+	    w->instance->has_stop_option ? "of --stop" :
+	    "the container ends with this command",
+	    db_i64(res, 0, "unsent", 0) == 0 ? "nothing new is bought" :
+	    "queued jobs are bought meanwhile, until a signal arrives",
+	    w->signals > 0 ? "Another signal" : "A second signal",
+	    counts[0] > 0 ? ", and may lose what is paid for" : "");
 	/* A SIGKILL would leave no time for the closing lines. */
 	if (wait_is_terminated() && db_text(res, 0, "advice") != NULL)
 		(void)fprintf(stderr, "  If this command is killed first: %s\n",
@@ -102,12 +108,19 @@ has_open_work(struct wait *w, bool may_say)
 
 	if (res == NULL)
 		return false;
+	if (!w->has_stopped && db_i64(res, 0, "unsent", 0) > 0 &&
+	    (w->instance->leaves_jobs || wait_count_signals() > 0)) {
+		ending_stop_job(w->cli, w->job);
+		PQclear(res);
+		return (w->has_stopped = true);
+	}
 	(void)strlcpy(w->last, PQgetvalue(res, 0, PQfnumber(res, "last")),
 	    sizeof(w->last));
 	if (!mono_is_set(keys_until) || mono_left_ms(keys_until) > 0)
 		w->is_polled = !w->instance->leaves_jobs &&
 		    db_i64(res, 0, "jobs", 0) > 0;
 	is_open = db_i64(res, 0, "requests", 0) > 0 ||
+	    db_i64(res, 0, "queued", 0) > 0 ||
 	    (w->is_polled && db_i64(res, 0, "jobs", 0) > 0);
 	if (is_open && may_say && w->signals != wait_count_signals())
 		say_wait(w, res);

@@ -54,6 +54,7 @@ struct instance {
 	const char	*concurrency;
 	const char	*estimate;	/* of one task */
 	const char	*listen;	/* the gateway's address, or NULL */
+	const char	*run;		/* its name, if it is one */
 	const char	*max_spend;	/* of a batch; "": none */
 	bool		 asks_nothing;
 	bool		 only_cancels;	/* a batch that buys nothing */

@@ -21,6 +21,7 @@
 #include "cli/instance/needs.h"
 #include "cli/instance/request.h"
 #include "cli/instance/site.h"
+#include "cli/vendors/sdks.h"
 #include "cli/wait.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
@@ -367,22 +368,40 @@ instance_join(struct cli *cli, struct instance *o, enum instance_role role)
 	return rc;
 }
 
+bool
+instance_find_holder(const struct buf *reply, const char *vendor,
+    char ret[HOLDER_SIZE])
+{
+	const char	*holder;
+
+	(void)snprintf(ret, HOLDER_SIZE, MESSAGE_HOLDER "%s", vendor);
+	holder = message_get(reply, ret);
+	(void)strlcpy(ret, holder != NULL ? holder : "", HOLDER_SIZE);
+	return holder != NULL;
+}
+
 enum late_result
-instance_add_key(const struct instance *o, const struct late_key *key)
+instance_add_key(const struct instance *o, const struct late_key *key,
+    char ret_holder[HOLDER_SIZE])
 {
 	enum late_result	 result = LATE_FAILED;
 	struct buf		 m;
-	const char		*said;
+	const char		*said = NULL;
 
 	buf_init(&m, MESSAGE_MAX);
 	if (request_make_late(o, key, &m) && message_send(o->fd, &m) &&
-	    message_receive(o->fd, &m) &&
-	    (said = message_get(&m, "said")) != NULL &&
+	    message_receive(o->fd, &m))
+		said = message_get(&m, "said");
+	if (said != NULL &&
 	    !text_is_same(message_get(&m, "status"), MESSAGE_WAIT)) {
 		(void)fputs(said, stderr);
+		(void)instance_find_holder(&m, key->sdk->vendor, ret_holder);
 		result = !text_is_same(message_get(&m, "status"), "0") ?
 		    LATE_REFUSED : text_is_same(message_get(&m, "vendors"),
 		    "") ? LATE_TAKEN : LATE_STORED;
+	} else if (said != NULL && said[0] != '\0') {
+		(void)strlcpy(ret_holder, said, HOLDER_SIZE);
+		result = LATE_BUSY;
 	}
 	message_done(&m);
 	return result;

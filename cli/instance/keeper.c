@@ -27,6 +27,7 @@
 #include "cli/instance/needs.h"
 #include "cli/instance/plan.h"
 #include "cli/instance/totals.h"
+#include "common/conf/runs.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
@@ -54,6 +55,8 @@ enum state {
 struct member {
 	int			 fd;
 	enum instance_role	 role;
+	pid_t			 pid;
+	char			 run[RUN_NAME_MAX + 1];
 	bool			 is_joined;
 	char			 guest[GUEST_NAME_SIZE];	/* it keeps */
 	bool			 is_leaving;	/* waits for us to close fd */
@@ -232,24 +235,31 @@ begin_serving(struct keeper *k, struct buf *request, bool is_batch,
 static void
 note_vendors(const struct plan *p, struct member *m, const char *names)
 {
-	for (size_t len; *names != '\0'; names += len + (names[len] == ' ')) {
-		len = strcspn(names, " ");
-		for (size_t i = 0; i < p->nvendors; i++)
-			m->uses[i] |= strlen(p->vendors[i].name) == len &&
-			    strncmp(p->vendors[i].name, names, len) == 0;
-	}
+	for (size_t i = 0; i < p->nvendors; i++)
+		m->uses[i] |= conf_lists_vendor(names, p->vendors[i].name);
 }
 
-/* What ended runs have left open must not be polled with another key. */
-static void
-stop_former_work(const struct keeper *k, const struct vendor *v)
+static const char *
+name_command(const struct member *m)
 {
-	PQclear(db_try(k->site.cli, "INSERT INTO payonce.stopped_job SELECT j "
-	    "FROM payonce.site_jobs('') j WHERE NOT payonce.run_is_active(j) "
-	    "AND EXISTS (SELECT FROM payonce.generation_task t WHERE t.job_id "
-	    "= j AND t.finished_at IS NULL AND t.kind = ANY (string_to_array("
-	    "$1, ' '))) ON CONFLICT DO NOTHING", 1,
-	    (const char *[]){ v->kinds }));
+	static char	 text[RUN_NAME_MAX + 64];
+
+	(void)snprintf(text, sizeof(text), "`payonce %s%s` (process %ld)",
+	    m->role == INSTANCE_RUN ? "run " : m->role == INSTANCE_BATCH ?
+	    "batch" : "gateway", m->run, (long)m->pid);
+	return text;
+}
+
+/* A buyer that uses this vendor of the plan, or with SDKS any; or NULL. */
+static const struct member *
+find_buyer(const struct keeper *k, size_t vendor)
+{
+	for (const struct member *m = k->members; m < k->members + k->count;
+	    m++)
+		if (m->is_joined && m->role >= INSTANCE_RUN &&
+		    (vendor == SDKS || m->uses[vendor]))
+			return m;
+	return NULL;
 }
 
 /* A reload lets the calls in flight end in the processes that have them. */
@@ -261,26 +271,41 @@ extend_serving(struct keeper *k, const struct buf *request, struct buf *vendors)
 	bool		 is_new;
 	int		 rc;
 
-	for (size_t i = 0; i < p->nvendors; i++) {
-		p->vendors[i].is_used = p->vendors[i].is_rotated = false;
-		for (size_t n = 0; n < k->count; n++)
-			p->vendors[i].is_used |= k->members[n].is_joined &&
-			    k->members[n].uses[i];
-	}
-	rc = plan_extend(p, request, vendors, &is_new);
 	for (size_t i = 0; i < p->nvendors; i++)
-		if (p->vendors[i].is_rotated)
-			stop_former_work(k, &p->vendors[i]);
+		p->vendors[i].is_used = find_buyer(k, i) != NULL;
+	if ((rc = plan_extend(p, request, vendors, &is_new)) == PLAN_BUSY) {
+		clear_said();
+		(void)fprintf(stderr, "run %s awaits a response under another "
+		    "key or base URL", p->busy_run);
+		return WAIT;
+	}
 	if (is_new && payonced > 0)
 		(void)kill(payonced, SIGHUP);
 	return rc;
+}
+
+/* These options belong to the supervisor, of which the commands have one. */
+static void
+say_shared(const struct keeper *k, const struct buf *request)
+{
+	const char	*first = message_get(&k->plan.request, "concurrency");
+
+	if (!text_is_same(first, message_get(request, "concurrency")))
+		cli_fail(k->site.cli, NULL, "note: simultaneous commands share "
+		    "the --concurrency of the first, which is %s",
+		    first != NULL ? first : "the default");
+	if (network_differs(request, &k->plan.request))
+		cli_fail(k->site.cli, NULL, "note: simultaneous commands share "
+		    "the proxy and the certificates of the first, which differ "
+		    "from this one's");
 }
 
 static int
 share_serving(struct keeper *k, const struct buf *request, bool is_batch,
     struct buf *vendors)
 {
-	const bool	 is_alone = count_roles(k, BUYERS) == 0;
+	const struct member *other = find_buyer(k, SDKS);
+	const bool	 is_alone = other == NULL;
 	const char	*conflict = plan_conflict(&k->plan, request, is_alone);
 	int		 rc;
 
@@ -301,10 +326,11 @@ share_serving(struct keeper *k, const struct buf *request, bool is_batch,
 		return ask_to_wait("another command is buying there");
 	if (conflict != NULL) {
 		cli_fail(k->site.cli, "wait for it to end. " SITE_OTHER_STATE,
-		    "another running command uses %s %s", k->site.dir,
-		    conflict);
+		    "another running command uses %s %s: %s", k->site.dir,
+		    conflict, name_command(other));
 		return EXIT_CODE_FAILED;
 	}
+	say_shared(k, request);
 	if ((rc = extend_serving(k, request, vendors)) == 0)
 		enter(k, STATE_SERVING);
 	return rc;
@@ -352,6 +378,20 @@ admit(struct keeper *k, const struct member *m, struct buf *request,
 	return rc == 0 && (VIEWERS & 1u << role) != 0 ? start_console(k) : rc;
 }
 
+static bool
+add_holders(const struct keeper *k, struct buf *reply)
+{
+	const struct member	*m;
+
+	for (size_t i = 0; i < k->plan.nvendors; i++)
+		if ((m = find_buyer(k, i)) != NULL &&
+		    (buf_printf(reply, MESSAGE_HOLDER "%s=%s",
+		    k->plan.vendors[i].name, name_command(m)) != 0 ||
+		    buf_putc(reply, '\0') != 0))
+			return false;
+	return true;
+}
+
 static void
 reply(const struct keeper *k, int fd, int rc, const char *vendors)
 {
@@ -368,7 +408,7 @@ reply(const struct keeper *k, int fd, int rc, const char *vendors)
 	    message_add(&m, "version", PACKAGE_VERSION) &&
 	    message_add(&m, "origin", k->plan.origin) &&
 	    message_add(&m, "key", key) &&
-	    message_add(&m, "vendors", vendors) &&
+	    message_add(&m, "vendors", vendors) && add_holders(k, &m) &&
 	    message_add(&m, "console", k->site.console) &&
 	    message_add(&m, "conninfo", k->site.conninfo) &&
 	    message_add(&m, "draining", k->state == STATE_DRAINING ? "" :
@@ -439,6 +479,7 @@ hear(struct keeper *k, struct member *m)
 	const bool	 is_heard = message_receive(m->fd, &request);
 	const char	*role = message_get(&request, "role");
 	const char	*guest = message_get(&request, "guest");
+	const char	*run = message_get(&request, "run");
 	const char	*keys_ms = message_get(&request, "keys_ms");
 	int		 rc;
 
@@ -451,6 +492,7 @@ hear(struct keeper *k, struct member *m)
 			k->is_patient = m->role != INSTANCE_GATEWAY;
 			k->drain.leaves_jobs = message_get(&request,
 			    "leaves_jobs") != NULL;
+			memcpy(k->drain.run, m->run, sizeof(m->run));
 		}
 		/* A guest's keeper that was killed has left its work active. */
 		if (m->guest[0] != '\0' && !is_heard)
@@ -464,6 +506,7 @@ hear(struct keeper *k, struct member *m)
 		m->role = (enum instance_role)(role[0] - '0');
 		(void)strlcpy(m->guest, guest != NULL ? guest : "",
 		    sizeof(m->guest));
+		(void)strlcpy(m->run, run != NULL ? run : "", sizeof(m->run));
 		buf_init(&vendors, MESSAGE_MAX);
 		clear_said();
 		rc = admit(k, m, &request, &vendors);
@@ -493,7 +536,7 @@ accept_member(struct keeper *k)
 	}
 	message_set_timeout(fd, REQUEST_S);
 	k->members[k->count++] = (struct member){ .fd = fd,
-	    .is_outside = peer.pid == 0 };
+	    .pid = peer.pid, .is_outside = peer.pid == 0 };
 }
 
 /* ---- the lifecycle ------------------------------------------------------- */

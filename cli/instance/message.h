@@ -15,6 +15,7 @@
  *   vendor            for each key: name, key and base URL, separated by 0x1f
  *   env               for each variable of its environment
  *   adopts            if it is a run, which needs no key to begin with
+ *   run               the name of that run
  *   adopted_at        the origin at which a run's program has used a key; a
  *                     member sends that later, with one vendor
  *
@@ -30,6 +31,7 @@
  *   status            an exit code, or "wait": ask again
  *   said              text for the command's stderr
  *   origin, key, vendors, console, serving, draining     as in struct instance
+ *   holder.VENDOR     another command that uses that vendor, in words
  *   version           of the keeper
  *   conninfo          of the database
  */
@@ -42,6 +44,7 @@
 
 #define MESSAGE_SOCKET	"instance.sock"		/* in run/ */
 #define MESSAGE_MAX	(8u << 20)
+#define MESSAGE_HOLDER	"holder."
 #define MESSAGE_WAIT	"wait"
 /* Why a keeper says "wait"; that of release 0.5 has the same words. */
 #define MESSAGE_RELEASE	"an earlier installation of payonce runs there"

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/instance/drain.h"
 #include "cli/instance/instance.h"
 #include "cli/instance/message.h"
 #include "cli/instance/needs.h"
@@ -256,7 +257,7 @@ drop_taken(const struct plan *p, struct vendor *list, size_t count)
 		const struct vendor	*known = find_vendor(p, v->name);
 
 		if (has_other_key(known, v) && !protected_is_name(v->name) &&
-		    (known->is_used || !text_is_same(known->base, v->base)))
+		    known->is_used)
 			vendor_done(v);
 		else
 			list[n++] = *v;
@@ -291,7 +292,9 @@ renew_key(struct plan *p, struct vendor *known, struct vendor *v)
 	memcpy(known->digest, v->digest, sizeof(known->digest));
 	known->is_stored = true;
 	known->is_adopted = v->is_adopted;
-	known->is_rotated = is_other;
+	mem_free(known->base);
+	known->base = v->base;
+	v->base = NULL;
 	/* list_kinds() describes it anew. */
 	mem_free(known->kinds);
 	known->kinds = NULL;
@@ -408,8 +411,55 @@ announce(const struct plan *p, const struct conf *conf)
 		    kind->resend_per_day);
 }
 
+/* Appends the plan's vendors, each as this list has it, and the new ones. */
+static int
+put_vendors(const struct plan *p, const struct vendor *list, size_t count,
+    struct buf *text)
+{
+	const struct vendor	*v;
+	int			 rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < p->nvendors + count; i++) {
+		v = i < p->nvendors ? &p->vendors[i] : &list[i - p->nvendors];
+		if (i >= p->nvendors && find_vendor(p, v->name) != NULL)
+			continue;
+		for (size_t n = 0; n < count; n++)
+			if (strcmp(list[n].name, v->name) == 0)
+				v = &list[n];
+		rc = (protected_is_name(v->name) ? protected_put_vendor :
+		    put_vendor)(p, v, text);
+	}
+	return rc;
+}
+
+/* A protected host's credentials are added to, and never replaced. */
+static int
+end_replaced(struct plan *p, const struct vendor *list, size_t count,
+    const char *run)
+{
+	const struct vendor	*known;
+	struct buf		 kinds;
+	int			 rc = 0;
+
+	buf_init(&kinds, CONF_MAX);
+	for (const struct vendor *v = list; v < list + count; v++) {
+		known = find_vendor(p, v->name);
+		if (!has_other_key(known, v) || protected_is_name(v->name))
+			continue;
+		if (known->kinds == NULL || buf_puts(&kinds, known->kinds) != 0)
+			rc = EXIT_CODE_FAILED;
+		/* At another server, the run cannot take over its calls. */
+		if (!text_is_same(known->base, v->base))
+			run = NULL;
+	}
+	if (rc == 0 && buf_left(&kinds) > 0)
+		rc = drain_end_kinds(p, buf_text(&kinds), run);
+	buf_done(&kinds);
+	return rc;
+}
+
 /*
- * Appends the request's new vendors to text, which becomes payonce.conf.  The
+ * Appends all vendors to text, which becomes payonce.conf.  The
  * settings are saved before any key, so that plan_end() knows its provider.
  */
 static int
@@ -432,15 +482,12 @@ add_vendors(struct plan *p, const struct buf *request, struct buf *text,
 		settings_announce(p);
 	if (rc == 0)
 		vendors_hide(list, count);
-	for (i = 0; rc == 0 && i < count; i++) {
+	if (rc == 0)
+		rc = end_replaced(p, list, count, message_get(request, "run"));
+	for (i = 0; rc == 0 && i < count; i++)
 		(void)buf_printf(ret_vendors, "%s%s", i > 0 ? " " : "",
 		    list[i].name);
-		if (find_vendor(p, list[i].name) == NULL)
-			rc = (protected_is_name(list[i].name) ?
-			    protected_put_vendor : put_vendor)(p, &list[i],
-			    text);
-	}
-	if (rc == 0)
+	if (rc == 0 && (rc = put_vendors(p, list, count, text)) == 0)
 		rc = write_and_load(p, text, "correct the options, or the file "
 		    "given to --settings", &conf);
 	if (rc == 0)
@@ -554,7 +601,9 @@ plan_begin(struct plan *p, struct buf *request, bool is_batch,
 	if (rc == 0 && (rc = network_begin(p)) == 0 &&
 	    (rc = put_gateway(p, &text)) == 0 &&
 	    (rc = put_decision(p, &text)) == 0)
-		rc = add_vendors(p, &p->request, &text, ret_vendors);
+		rc = (p->head = mem_strdup(buf_text(&text))) == NULL ?
+		    EXIT_CODE_FAILED :
+		    add_vendors(p, &p->request, &text, ret_vendors);
 	buf_done(&text);
 	return rc;
 }
@@ -590,7 +639,6 @@ plan_conflict(const struct plan *p, const struct buf *request, bool is_alone)
 	static struct vendor	 list[SDKS];
 	const char		*settings = message_get(request, "settings");
 	const char		*conflict = NULL;
-	const struct vendor	*known;
 	size_t			 count;
 
 	if (p->provider != NULL || message_get(request, "provider") != NULL)
@@ -608,13 +656,13 @@ plan_conflict(const struct plan *p, const struct buf *request, bool is_alone)
 	if ((is_alone || message_get(request, "listen") != NULL) &&
 	    differs(p, request, "listen"))
 		return "with a gateway on another address";
+	/* A run goes on without a vendor that another command has. */
+	if (message_get(request, "run") != NULL && !plan_only_replays(p))
+		return NULL;
 	/* plan_extend() reports a bad key. */
 	(void)vendors_read(p, request, list, &count);
 	for (struct vendor *v = list; v < list + count; v++) {
-		/* A run goes on without a vendor that another has adopted. */
-		if (has_other_key(known = find_vendor(p, v->name), v) &&
-		    (is_alone || !known->is_adopted ||
-		    message_get(request, "adopts") == NULL))
+		if (has_other_key(find_vendor(p, v->name), v))
 			conflict = "with a different key or base URL";
 		vendor_done(v);
 	}
@@ -634,11 +682,11 @@ plan_extend(struct plan *p, const struct buf *request, struct buf *ret_vendors,
 	p->needs_reload = false;
 	if (p->settings == NULL)
 		p->settings = mem_strdup("");
-	if (old == NULL || buf_puts(&text, old) != 0 || p->settings == NULL)
+	if (old == NULL || buf_puts(&text, p->head) != 0 || p->settings == NULL)
 		cli_fail(p->site->cli, NULL, "%s cannot be read",
 		    p->site->conf);
 	else if ((rc = add_vendors(p, request, &text, ret_vendors)) != 0 &&
-	    p->nvendors == before)
+	    rc != PLAN_BUSY && p->nvendors == before)
 		(void)directory_write(p->site, "payonce.conf", old);
 	*ret_is_new = p->needs_reload;
 	buf_done(&text);
@@ -657,6 +705,7 @@ forget(struct plan *p)
 	conf_free(&p->conf);
 	mem_free(p->environment);
 	mem_free(p->settings);
+	mem_free(p->head);
 	mem_free(p->kinds);
 	*p = (struct plan){ .site = p->site };
 }

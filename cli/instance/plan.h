@@ -8,6 +8,7 @@
 #include "cli/vendors/sdks.h"
 #include "common/buf.h"
 #include "common/sha256.h"
+#include "common/text.h"
 
 struct conf;
 struct desc;
@@ -24,7 +25,6 @@ struct vendor {
 	bool	 is_stored;
 	bool	 is_adopted;		/* no command has exported it */
 	bool	 is_used;		/* by a member; the keeper sets it */
-	bool	 is_rotated;		/* the keeper clears it */
 };
 
 /* The first command that brings keys sets it up; later ones add vendors. */
@@ -36,13 +36,18 @@ struct plan {
 	bool		 is_batch;
 	char		*settings;	/* the text, or NULL */
 	struct conf	*conf;		/* with the settings, without vendors */
+	char		*head;		/* payonce.conf without them */
 	struct vendor	 vendors[SDKS];
 	size_t		 nvendors;
 	char		*kinds;		/* of all these vendors */
 	bool		 needs_reload;	/* a key has changed */
 	int64_t		 poll_ms;	/* their longest poll interval */
 	char		 origin[320];	/* of the gateway */
+	char		 busy_run[RUN_NAME_MAX + 1];
 };
+
+/* Beside the exit codes: busy_run awaits a response under the old key. */
+enum { PLAN_BUSY = -2 };
 
 /* Unless noted, an int is 0, or an exit code after saying what is wrong. */
 
@@ -60,8 +65,8 @@ const char	*plan_conflict(const struct plan *, const struct buf *request,
 		    bool is_alone);
 /*
  * Adds the request's vendors, and lists those that it has got.  It leaves one
- * out if two keys differ, one of them is adopted, and the old one is needed.
- * *ret_is_new if payonced must reload.
+ * out that a member uses with another key or server, and replaces one that no
+ * member uses.  *ret_is_new if payonced must reload.  May return PLAN_BUSY.
  */
 int	 plan_extend(struct plan *, const struct buf *request,
 	    struct buf *ret_vendors, bool *ret_is_new);

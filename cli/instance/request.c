@@ -233,6 +233,7 @@ request_make(const struct cli *cli, const struct instance *o, struct buf *ret)
 	    !message_add(ret, "lookups", o->has_lookups ? "" : NULL) ||
 	    !message_add(ret, "replays", o->only_replays ? "" : NULL) ||
 	    !message_add(ret, "adopts", o->role == INSTANCE_RUN ? "" : NULL) ||
+	    !message_add(ret, "run", o->run) ||
 	    !message_add(ret, "concurrency", o->concurrency) ||
 	    !message_add(ret, "listen", o->listen) ||
 	    !message_add(ret, "estimate", o->role != INSTANCE_RUN ?
@@ -257,6 +258,7 @@ request_make_late(const struct instance *o, const struct late_key *k,
     struct buf *ret)
 {
 	return message_add(ret, "adopted_at", k->origin) &&
+	    message_add(ret, "run", o->run) &&
 	    message_add(ret, "settings", o->settings != NULL ? "" : NULL) &&
 	    add_vendor(ret, k->sdk, k->key, k->base);
 }

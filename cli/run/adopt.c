@@ -12,21 +12,19 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/advice/again.h"
 #include "cli/instance/request.h"
 #include "cli/run/keyring.h"
+#include "cli/run/keys.h"
 #include "cli/run/own.h"
 #include "cli/run/preload.h"
 #include "cli/run/protect.h"
 #include "common/codec.h"
 #include "common/fdutil.h"
-#include "common/process/exitcodes.h"
 #include "common/text.h"
-#include "provider/json.h"
 #include "provider/protected.h"
 
 /* The modules cut a question at LINE_CUT bytes, so that it is written whole. */
-enum { LINE_CUT = 4000, RELOAD_MS = 30000, TICK_MS = 5 };
+enum { LINE_CUT = 4000, BUSY_MS = 25000, TICK_MS = 100 };
 
 struct question {
 	const char	*id, *vendor, *base_from, *header, *origin;
@@ -116,27 +114,26 @@ parse(char *line, struct question *ret)
 
 /* ---- adoption ------------------------------------------------------------ */
 
-static bool
-has_account(struct attempt *a, const char *vendor, const char *digest)
+/* The modules wait for a minute, of which the reload may take a half. */
+static enum late_result
+add_key(struct attempt *a, const struct late_key *key,
+    char ret_holder[HOLDER_SIZE])
 {
-	return report_get(a, "?keys") && jtext_is(jtext_child(report_find(a,
-	    "accounts", "key", vendor), "digest"), digest);
-}
+	enum late_result	 result;
+	const struct mono	 deadline = mono_add_ms(mono_now(), BUSY_MS);
 
-bool
-adopt_await(struct attempt *a, adopt_test *has, const char *vendor,
-    const char *key)
-{
-	const struct mono	 deadline = mono_add_ms(mono_now(), RELOAD_MS);
-
-	while (!has(a, vendor, key))
-		if (mono_left_ms(deadline) == 0 || poll(NULL, 0, TICK_MS) != 0)
-			return false;
-	return true;
+	for (int n = 0; (result = instance_add_key(&a->own->options, key,
+	    ret_holder)) == LATE_BUSY && mono_left_ms(deadline) > 0; n++) {
+		if (n == 0)
+			cli_fail(a->cli, NULL, "waiting to adopt the key for "
+			    "%s: %s", key->sdk->vendor, ret_holder);
+		(void)poll(NULL, 0, TICK_MS);
+	}
+	return result;
 }
 
 static enum late_result
-bring(struct attempt *a, const struct question *q)
+bring(struct attempt *a, const struct question *q, char ret_holder[HOLDER_SIZE])
 {
 	struct late_key	 k = { sdks_list(), q->key, q->origin, NULL };
 
@@ -148,7 +145,7 @@ bring(struct attempt *a, const struct question *q)
 		k.base = sdk_value(k.sdk->urls);
 	else if (strcmp(q->base_from, BASE_ORIGIN) == 0)
 		k.base = q->origin;
-	return instance_add_key(&a->own->options, &k);
+	return add_key(a, &k, ret_holder);
 }
 
 /* False if the request must fail, since it might otherwise go directly. */
@@ -158,6 +155,7 @@ decide(struct attempt *a, const struct question *q)
 	static bool		 is_published;
 	struct ring_key		*k = keyring_find(q->vendor);
 	enum late_result	 result;
+	char			 holder[HOLDER_SIZE] = "";
 
 	if (k->state > RING_TOKEN)
 		return is_published || (is_published = preload_publish(a));
@@ -166,10 +164,19 @@ decide(struct attempt *a, const struct question *q)
 	if (q->key == NULL || strcmp(q->key, a->key) == 0)
 		return true;
 	if (keyring_digest(q->key, k->digest) != 0 ||
-	    (result = bring(a, q)) == LATE_FAILED ||
-	    (result == LATE_STORED &&
-	    !adopt_await(a, has_account, q->vendor, k->digest)))
+	    (result = bring(a, q, holder)) == LATE_FAILED ||
+	    (result == LATE_STORED && !keys_resume(a, q->vendor)))
 		return false;
+	if (result == LATE_TAKEN)
+		memcpy(k->holder, holder, sizeof(holder));
+	/* The state stays, so that a later request asks again. */
+	if (result != LATE_STORED && (result == LATE_BUSY || k->was_refused ||
+	    keys_has_called(a, q->vendor))) {
+		if (!k->was_refused)
+			keys_print_refusal(a, q->vendor, k->holder);
+		k->was_refused = true;
+		return false;
+	}
 	k->state = result == LATE_STORED ? RING_ADOPTED :
 	    result == LATE_TAKEN ? RING_TAKEN : RING_REFUSED;
 	if (k->state == RING_ADOPTED && !a->cli->is_json)
@@ -229,48 +236,4 @@ adopt_serve(struct attempt *a)
 	if (len == sizeof(text))
 		len = 0;
 	explicit_bzero(text + len, sizeof(text) - len);
-}
-
-/* ---- an exported key whose vendor another run has adopted ---------------- */
-
-/* Whether the run has called one of the vendor's accounts, or may have. */
-static bool
-has_called(struct attempt *a, const char *vendor)
-{
-	PGresult	*res = NULL;
-	bool		 is_found;
-
-	a->cli->conf_path = a->own->conf;
-	if (db_open(a->cli) == 0)
-		res = db_query(a->cli, "SELECT a.account FROM payonce.run r "
-		    "JOIN payonce.run_address a USING (job_id) WHERE r.name = "
-		    "$1", 1, &a->name);
-	db_close(a->cli);
-	a->cli->conf_path = NULL;
-	is_found = res == NULL;
-	for (int row = 0; row < PQntuples(res); row++)
-		is_found |= jtext_is(jtext_child(report_find(a, "accounts",
-		    "prefix", db_text(res, row, "account")), "key"), vendor);
-	PQclear(res);
-	return is_found;
-}
-
-int
-adopt_check_exported(struct attempt *a)
-{
-	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
-		if (sdks_find_key(s->vendor) != s ||
-		    keyring_is_accepted(a, s->vendor) ||
-		    report_prefix(a, s->vendor).at == NULL ||
-		    !has_called(a, s->vendor))
-			continue;
-		cli_fail(a->cli, NULL, "another running command uses %s with "
-		    "a different key or base URL, so this run's calls there "
-		    "would be bought again", s->vendor);
-		(void)fputs("  The program was not started. Once that command "
-		    "has ended:\n", stderr);
-		again_print(stderr, &(struct again){ .is_whole = true });
-		return EXIT_CODE_FAILED;
-	}
-	return 0;
 }

@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "cli/run/keyring.h"
 #include "cli/run/own.h"
 #include "cli/run/run.h"
 #include "common/codec.h"
@@ -114,14 +115,33 @@ choices_check(const struct attempt *a, bool is_own)
 	return check_lists(a->cli, c);
 }
 
+/* The accounts of other runs do not count. */
+static struct jtext
+find_moved(const struct attempt *a)
+{
+	struct jtext_iter	 it;
+	struct jtext		 moved, account;
+	char			 text[TEXT_MAX];
+
+	jtext_iter_init(&it, report_member(a, "moved"));
+	while (jtext_iter_next(&it, NULL, &moved)) {
+		account = report_find(a, "accounts", "prefix",
+		    text_of(jtext_child(moved, "account"), "", text));
+		if (a->own == NULL || keyring_is_accepted(a,
+		    text_of(jtext_child(account, "key"), "", text)))
+			return moved;
+	}
+	return (struct jtext){ 0 };
+}
+
 static int
-refuse_address(const struct attempt *a)
+refuse_address(const struct attempt *a, struct jtext moved)
 {
 	char	 account[TEXT_MAX] = "", from[TEXT_MAX] = "", to[TEXT_MAX] = "";
 
-	json_copy(report_member(a, "moved/0/account"), account, TEXT_MAX);
-	json_copy(report_member(a, "moved/0/from"), from, TEXT_MAX);
-	json_copy(report_member(a, "moved/0/to"), to, TEXT_MAX);
+	json_copy(jtext_child(moved, "account"), account, TEXT_MAX);
+	json_copy(jtext_child(moved, "from"), from, TEXT_MAX);
+	json_copy(jtext_child(moved, "to"), to, TEXT_MAX);
 	cli_fail(a->cli, NULL, "run %s has responses from %s at %s, but that "
 	    "account is now at %s", a->name, account, from, to);
 	if (a->cli->is_json)
@@ -182,6 +202,10 @@ put_query(const struct attempt *a, struct buf *out)
 		rc = buf_printf(out, "&park=%s", c->park);
 	if (rc == 0 && a->own != NULL)
 		rc = buf_puts(out, "&paths=all");
+	if (rc == 0 && a->own != NULL && !c->only_replays &&
+	    (rc = buf_puts(out, "&vendors=")) == 0)
+		rc = codec_put_percent(out, a->own->vendors,
+		    strlen(a->own->vendors), CODEC_COMPONENT);
 	for (size_t i = 0; rc == 0 && c->price[i] != NULL; i++)
 		if ((rc = buf_puts(out, i == 0 ? "&price=" : "%20")) == 0)
 			rc = codec_put_percent(out, c->price[i],
@@ -319,8 +343,8 @@ choices_apply(struct attempt *a)
 		    "is too old for these options", a->origin);
 		return EXIT_CODE_FAILED;
 	}
-	if (report_member(a, "moved/0").at != NULL && c->new_address == NULL)
-		return refuse_address(a);
+	if (find_moved(a).at != NULL && c->new_address == NULL)
+		return refuse_address(a, find_moved(a));
 	if ((rc = tell_gateway(a)) != 0)
 		return rc;
 	say_redo_last(a);

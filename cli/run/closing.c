@@ -253,7 +253,8 @@ print_sums(const struct attempt *a, bool may_lack_calls)
 	static const char *const counts[][2] = {
 	    { "parked", "with an unknown outcome" },
 	    { "rebought", "bought again" }, { "unpriced", "without a price" },
-	    { "direct", "sent directly" }, { "refused", "refused" } };
+	    { "direct", "sent directly" }, { "refused", "refused" },
+	    { "queued/calls", "queued" } };
 
 	(void)fprintf(stderr, "payonce: run %s: %lld replayed, ", a->name,
 	    report_count(a, "replayed"));
@@ -319,6 +320,7 @@ closing_print(const struct attempt *a, int status)
 	    (has_failed && report_count(a, "arrived") > 0)));
 	notes_print_lookups(a);
 	notes_print_open(a);
+	notes_print_queued(a);
 	notes_print_expiry(a);
 	if (has_failed && report_count(a, "last_task") > 0)
 		print_last(a);

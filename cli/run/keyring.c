@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cli/run/own.h"
+#include "common/conf/runs.h"
 
 #define BLANKS	" \t\r\n"
 
@@ -41,14 +42,16 @@ keyring_find(const char *vendor)
 bool
 keyring_is_accepted(const struct attempt *a, const char *vendor)
 {
-	const char	*name = a->own->vendors;
+	return conf_lists_vendor(a->own->vendors, vendor) ||
+	    a->choices.only_replays;
+}
 
-	for (size_t len; *name != '\0'; name += len + (name[len] == ' ')) {
-		len = strcspn(name, " ");
-		if (len == strlen(vendor) && strncmp(name, vendor, len) == 0)
-			return true;
-	}
-	return a->choices.only_replays;
+bool
+keyring_is_taken(const struct attempt *a, const char *vendor,
+    char ret_holder[HOLDER_SIZE])
+{
+	return a->own != NULL && !keyring_is_accepted(a, vendor) &&
+	    instance_find_holder(&a->own->options.reply, vendor, ret_holder);
 }
 
 bool

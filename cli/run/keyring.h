@@ -7,6 +7,7 @@
 #ifndef PAYONCE_CLI_RUN_KEYRING_H
 #define PAYONCE_CLI_RUN_KEYRING_H
 
+#include "cli/instance/request.h"
 #include "cli/run/run.h"
 #include "common/sha256.h"
 
@@ -22,6 +23,8 @@ enum ring_state {
 struct ring_key {
 	enum ring_state	 state;
 	bool		 is_replaced;	/* by payonce's, in the environment */
+	bool		 was_refused;	/* a call, lest it be bought again */
+	char		 holder[HOLDER_SIZE];	/* that other command */
 	char		 digest[SHA256_TEXT];
 };
 
@@ -35,6 +38,9 @@ struct ring_key	*keyring_find(const char *vendor);
 /* Whether the private instance has taken the key that was exported for it. */
 bool		 keyring_is_accepted(const struct attempt *,
 		    const char *vendor);
+/* Whether it has not, because another command has that vendor. */
+bool		 keyring_is_taken(const struct attempt *, const char *vendor,
+		    char ret_holder[HOLDER_SIZE]);
 /* As in the modules, a key is the last word of a value.  0 or PO_ENOMEM. */
 int		 keyring_digest(const char *value, char ret[SHA256_TEXT]);
 

@@ -454,6 +454,24 @@ put_questions(struct map *m)
 			put_usual(m, s->vendor);
 }
 
+/* The servers that the user has chosen for a vendor. */
+static void
+add_servers(struct map *m, const char *vendor)
+{
+	const struct conf_provider	*p = m->settled->providers;
+	const char			*url;
+
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
+		if (strcmp(s->vendor, vendor) == 0 &&
+		    (url = variable_base(s)) != NULL)
+			add_url(m, url, without_version(url));
+	for (; p < m->settled->providers + m->settled->nproviders; p++)
+		if (text_is_same(provider_secret_name(p->provider), vendor) &&
+		    is_moved(m, p))
+			add_url(m, provider_base(p->provider),
+			    without_version(provider_base(p->provider)));
+}
+
 /* Only a POST is counted as a call.  Its key may be in its body. */
 static void
 put_direct(struct map *m, const char *vendor)
@@ -478,6 +496,9 @@ put_direct(struct map *m, const char *vendor)
 	for (const struct held *s = m->held; s < m->held + m->count; s++)
 		if (s->is_moved && strcmp(s->vendor, vendor) == 0)
 			add_url(m, s->base, s->len);
+	if (keyring_find(vendor)->state == RING_TAKEN ||
+	    keyring_find(vendor)->state == RING_REFUSED)
+		add_servers(m, vendor);
 	r.digest = "";
 	put_rule(m, r);
 }

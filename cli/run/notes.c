@@ -4,6 +4,7 @@
 #include "cli/advice/again.h"
 #include "cli/run/own.h"
 #include "cli/run/run.h"
+#include "common/mem.h"
 
 /* Ends a sentence that names two requests. */
 static void
@@ -102,6 +103,38 @@ notes_print_open(const struct attempt *a)
 	closing_print_again("--park", first);
 }
 
+/* `cancel --job` would also give up the jobs that are paid for. */
+void
+notes_print_queued(const struct attempt *a)
+{
+	const long long		 calls = report_count(a, "queued/calls");
+	const bool		 is_one = calls == 1;
+	struct jtext_iter	 it;
+	struct jtext		 task;
+	char			*command;
+	long long		 shown = 0;
+
+	if (calls == 0)
+		return;
+	command = closing_verb_command(a);
+	(void)fprintf(stderr, "payonce: %lld queued job%s may still be bought "
+	    "%s. The amounts below leave %s out.\n  To cancel %s:\n    %s "
+	    "cancel", calls, is_one ? "" : "s",
+	    is_true(report_member(a, "queued/are_stopped")) ?
+	    "at the run's next start" : "after this command has ended",
+	    is_one ? "it" : "them", is_one ? "it" : "them",
+	    command != NULL ? command : "payonce");
+	jtext_iter_init(&it, report_member(a, "queued/tasks"));
+	for (; jtext_iter_next(&it, NULL, &task); shown++)
+		(void)fprintf(stderr, " %lld", count_of(task));
+	(void)fputc('\n', stderr);
+	if (shown < calls)
+		(void)fprintf(stderr, "  Those are the first %lld. With --job "
+		    "%lld in their place, it cancels all, also those that were "
+		    "sent.\n", shown, report_count(a, "job_id"));
+	mem_free(command);
+}
+
 /* After any other end, the instance collects the open calls. */
 void
 notes_print_expiry(const struct attempt *a)
@@ -110,6 +143,7 @@ notes_print_expiry(const struct attempt *a)
 
 	if (a->own != NULL && (a->own->options.leaves_jobs ||
 	    a->own->options.shares_fate ||
+	    is_true(report_member(a, "expiry/is_stopped")) ||
 	    jtext_type(report_member(a, "key_refused")) == JTEXT_STRING) &&
 	    *text_of(report_member(a, "expiry/advice"), "", advice) != '\0')
 		(void)fprintf(stderr, "payonce: %s\n", advice);

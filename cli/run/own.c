@@ -125,6 +125,7 @@ own_join(struct cli *cli, struct own *o, const char *run)
 	struct instance	*i = &o->options;
 	int		 rc;
 
+	i->run = run;
 	o->has_state_option = i->state != NULL || instance_is_shadowed();
 	/* instance_join() explains -c, -d and a missing HOME. */
 	if (i->only_replays && cli->conf_path == NULL &&

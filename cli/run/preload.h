@@ -43,13 +43,6 @@ bool	adopt_open(const struct attempt *);
 int	adopt_fd(void);
 /* Replies to the questions that have arrived. */
 void	adopt_serve(struct attempt *);
-/* Asks the gateway whether it has a vendor's key, given in the test's form. */
-typedef bool	adopt_test(struct attempt *, const char *vendor, const char *);
-/* Waits until that holds, since the keeper only asks for a reload. */
-bool	adopt_await(struct attempt *, adopt_test *, const char *vendor,
-	    const char *key);
-/* Refuses a run whose responses another run's key would make it buy again. */
-int	adopt_check_exported(struct attempt *);
 
 /* bypass.c */
 

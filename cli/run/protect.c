@@ -9,6 +9,7 @@
 
 #include "cli/instance/request.h"
 #include "cli/run/keyring.h"
+#include "cli/run/keys.h"
 #include "cli/run/own.h"
 #include "cli/run/preload.h"
 #include "cli/vendors/models.h"
@@ -174,10 +175,11 @@ static bool
 bring(struct attempt *a, struct protected_host *h, const char *key)
 {
 	const struct sdk	 sdk = { .vendor = h->account, .path = "" };
+	char			 holder[HOLDER_SIZE];
 
 	if (instance_add_key(&a->own->options, &(struct late_key){ &sdk, key,
-	    h->origin, h->origin }) != LATE_STORED ||
-	    !adopt_await(a, gateway_has, h->account, key))
+	    h->origin, h->origin }, holder) != LATE_STORED ||
+	    !keys_resume(a, h->account))
 		return false;
 	if (!h->is_brought && !a->cli->is_json)
 		(void)fprintf(stderr, "payonce: run %s: protecting %s; the "

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cli/advice/again.h"
-#include "cli/run/run.h"
+#include "cli/run/keys.h"
 #include "cli/vendors/sdks.h"
 #include "common/mem.h"
 
@@ -249,7 +249,8 @@ refusals_advise(const struct attempt *a)
 		if (r->detail != NULL && (r->detail[0] == '\0' ||
 		    !jtext_is_empty(report_member(a, r->detail))))
 			continue;
-		print_step(a, r);
+		if (strcmp(code, "not_adopted") != 0 || !keys_print_closing(a))
+			print_step(a, r);
 		if (r->advise != NULL)
 			r->advise(a, cause);
 		needs.change |= r->then == THEN_CHANGE;

@@ -16,6 +16,7 @@
 #include "cli/instance/ending.h"
 #include "cli/instance/needs.h"
 #include "cli/run/keyring.h"
+#include "cli/run/keys.h"
 #include "cli/run/own.h"
 #include "cli/run/preload.h"
 #include "cli/run/protect.h"
@@ -149,23 +150,6 @@ try_sdk_keys(struct attempt *a)
 	return false;
 }
 
-/* Whether the gateway serves each of these vendors, which blanks separate. */
-static bool
-serves_all(const struct attempt *a, const char *vendors)
-{
-	char	 name[64];
-	size_t	 len;
-
-	for (; *vendors != '\0'; vendors += len + (vendors[len] == ' ')) {
-		len = strcspn(vendors, " ");
-		(void)snprintf(name, sizeof(name), "%.*s", (int)len, vendors);
-		if (report_prefix(a, name).at == NULL || is_true(jtext_child(
-		    report_find(a, "accounts", "key", name), "is_adopted")))
-			return false;
-	}
-	return true;
-}
-
 /* The id of a replay lets the gateway take any key; see adopted_is_replay(). */
 static int
 make_id(struct attempt *a)
@@ -204,8 +188,9 @@ begin(struct attempt *a, const char *vendors)
 		return EXIT_CODE_FAILED;
 	bypass_proxy(a);
 	do {
-		if (report_get(a, "") ? vendors == NULL ||
-		    serves_all(a, vendors) : !has_key && try_sdk_keys(a))
+		if (report_get(a, vendors != NULL ? "?keys" : "") ?
+		    vendors == NULL || keys_are_loaded(a, vendors) :
+		    !has_key && try_sdk_keys(a))
 			return 0;
 	} while ((a->status == 0 || a->status == 200 || a->status == 503) &&
 	    mono_left_ms(deadline) > 0 && poll(NULL, 0, TICK_MS) == 0);
@@ -284,7 +269,7 @@ run_attempt(struct attempt *a, char **argv)
 		return rc;
 	a->is_new = jtext_type(report_member(a, "job_id")) == JTEXT_NULL;
 	learn_sdks(a);
-	if (a->own != NULL && (rc = adopt_check_exported(a)) != 0)
+	if (a->own != NULL && (rc = keys_check_exported(a)) != 0)
 		return rc;
 	if ((rc = choices_apply(a)) != 0 || (rc = variables_export(a)) != 0)
 		return rc;

@@ -143,6 +143,7 @@ bool	 objects_print_unused_batch(const struct attempt *);
 void	 notes_print_differences(const struct attempt *);
 void	 notes_print_repeated(const struct attempt *);
 void	 notes_print_open(const struct attempt *);
+void	 notes_print_queued(const struct attempt *);
 void	 notes_print_expiry(const struct attempt *);
 void	 notes_print_lookups(const struct attempt *);
 void	 notes_print_unpriced(const struct attempt *);

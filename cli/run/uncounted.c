@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/run/keyring.h"
+#include "cli/run/keys.h"
 #include "cli/run/preload.h"
 #include "cli/run/protect.h"
 #include "cli/vendors/sdks.h"
@@ -48,9 +49,7 @@ print_remedy(const struct sdk *s)
 		    "To protect all calls, give the program one key.\n",
 		    stderr);
 	else if (state == RING_TAKEN)
-		(void)fputs("Another running command uses that vendor with a "
-		    "different key or base URL. To protect such calls, wait "
-		    "for it to end.\n", stderr);
+		keys_print_remedy(keyring_find(s->vendor)->holder);
 	else if (state == RING_TOKEN)
 		(void)fputs("A signature or a short-lived token cannot be "
 		    "adopted. To protect such calls, give the program an API "

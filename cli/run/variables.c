@@ -6,6 +6,7 @@
 
 #include "cli/advice/again.h"
 #include "cli/run/keyring.h"
+#include "cli/run/keys.h"
 #include "cli/run/own.h"
 #include "cli/run/preload.h"
 #include "cli/vendors/models.h"
@@ -112,15 +113,20 @@ say_opening(const struct attempt *a, const bool *is_replaced)
 		    "call is bought.\n", a->name);
 }
 
-static const char *
-why_unprotected(const struct attempt *a, const struct sdk *s)
+static void
+warn_unprotected(const struct attempt *a, const struct sdk *s, const char *name)
 {
-	if (a->own != NULL && !keyring_is_accepted(a, s->vendor) &&
-	    report_prefix(a, s->vendor).at != NULL)
-		return "another running command uses that vendor with a "
-		    "different key or base URL";
-	return s->urls[0] == NULL ? "its SDK reads no base URL from the "
-	    "environment" : "the gateway does not serve that vendor";
+	char	 holder[HOLDER_SIZE];
+
+	(void)fprintf(stderr, "payonce: warning: %s stays with the command, "
+	    "and its calls are not protected", name);
+	if (keyring_is_taken(a, s->vendor, holder)) {
+		(void)fputs(". ", stderr);
+		keys_print_remedy(holder);
+	} else
+		(void)fprintf(stderr, ": %s\n", s->urls[0] == NULL ? "its SDK "
+		    "reads no base URL from the environment" :
+		    "the gateway does not serve that vendor");
 }
 
 int
@@ -147,9 +153,7 @@ variables_export(struct attempt *a)
 			mem_free(url);
 		} else if ((kept = sdk_variable(s->keys)) != NULL &&
 		    !text_is_same(getenv(kept), a->key) && !needs_preload(a, s))
-			(void)fprintf(stderr, "payonce: warning: %s stays with "
-			    "the command, and its calls are not protected: "
-			    "%s\n", kept, why_unprotected(a, s));
+			warn_unprotected(a, s, kept);
 	if (rc != 0)
 		cli_fail(a->cli, NULL, "out of memory");
 	return rc == 0 ? 0 : EXIT_CODE_FAILED;
@@ -227,7 +231,7 @@ variables_print_misplaced(const struct attempt *a, struct jtext cause)
 		again_print(stderr, &(struct again){ .variable = variable });
 	} else
 		(void)fputs("  Set that base URL, such as OPENAI_BASE_URL, to "
-		    "the program's address, or give\n  --keep VARIABLE.\n",
-		    stderr);
+		    "the program's address, or give\n  --keep VARIABLE, which "
+		    "buys that vendor's calls again at each start.\n", stderr);
 	conf_free(&conf);
 }

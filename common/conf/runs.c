@@ -3,6 +3,8 @@
  */
 #include "common/conf/runs.h"
 
+#include <sys/stat.h>
+
 #include <stdio.h>
 #include <string.h>
 
@@ -13,6 +15,8 @@
 #include "provider/identity.h"
 
 #define SDK_PREFIX	"sdk."
+
+enum { STAMPS = 999999937 };	/* a prime that json_count() can read */
 
 int
 conf_put_labels(const struct conf *conf, struct buf *out)
@@ -84,4 +88,26 @@ conf_make_replay_id(const char *key_digest, const char *run, const char *nonce,
 	    proof);
 	mem_free(text);
 	return rc;
+}
+
+/* A file that replaces another within one tick has another inode. */
+int64_t
+conf_stamp_key(const char *path)
+{
+	struct stat	 st;
+
+	return path == NULL || stat(path, &st) != 0 ? 0 : 1 +
+	    ((int64_t)(st.st_ino % STAMPS) + st.st_mtim.tv_nsec +
+	    (int64_t)st.st_mtim.tv_sec * 1000) % STAMPS;
+}
+
+bool
+conf_lists_vendor(const char *list, const char *vendor)
+{
+	for (size_t len; *list != '\0'; list += len + (list[len] == ' ')) {
+		len = strcspn(list, " ");
+		if (len == strlen(vendor) && strncmp(list, vendor, len) == 0)
+			return true;
+	}
+	return false;
 }

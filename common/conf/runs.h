@@ -29,4 +29,9 @@ enum { REPLAY_NONCE = 16, REPLAY_ID_SIZE = 2 * REPLAY_NONCE + 17 };
 int	conf_make_replay_id(const char *key_digest, const char *run,
 	    const char *nonce, char ret[REPLAY_ID_SIZE]);
 
+/* Changes whenever a key file is written; 0 if it is missing or path NULL. */
+int64_t	conf_stamp_key(const char *path);
+/* Whether a list of vendors, separated by blanks, has this one. */
+bool	conf_lists_vendor(const char *list, const char *vendor);
+
 #endif

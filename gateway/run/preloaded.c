@@ -86,8 +86,8 @@ preloaded_begin(struct call *c)
 		    "sends nothing to a vendor.");
 	else if (strcmp(as, "unadopted") == 0)
 		caller_fail(&c->caller, HTTP_PARKED, "not_adopted", "`payonce "
-		    "run` has not replied to the program, so it has not "
-		    "adopted this key, and nothing was sent. Run it again.");
+		    "run` has not adopted this key, so nothing was sent. It "
+		    "says why on its standard error.");
 	else if (strcmp(as, "saved") == 0) {
 		c->type = CALL_FREE;
 		c->run.step = RUN_DOWNLOAD;

@@ -85,7 +85,8 @@ put_key(const struct call *c, const struct conf_kind *k, struct evbuffer *out)
 	    c->client))
 		return;
 	key = &g->vendor_keys[k - g->conf->kinds];
-	(void)evbuffer_add_printf(out, ", \"digest\" : \"%s\"", key->digest);
+	(void)evbuffer_add_printf(out, ", \"digest\" : \"%s\", \"stamp\" : "
+	    "%lld", key->digest, (long long)key->stamp);
 	if (key->index != NULL)
 		(void)evbuffer_add_printf(out, ", \"credentials\" : \"%s\"",
 		    key->index);
@@ -153,7 +154,7 @@ put_pair(struct buf *out, const char *name, const char *value)
 	    name) != 0 ? PO_ENOMEM : text_put_json(out, value, strlen(value));
 }
 
-/* Turns the query into a JSON object; false if the method does not take it. */
+/* Begins a JSON object with the query; false if the method does not take it. */
 static bool
 read_query(const char *url, bool is_put, struct buf *out)
 {
@@ -162,7 +163,7 @@ read_query(const char *url, bool is_put, struct buf *out)
 	static const char *const changes[] = { "limit", "redo", "new_address",
 				    "begin", "killed", "paths", "price",
 				    "replay", "park", "said", "direct",
-				    "signatures", NULL };
+				    "signatures", "vendors", NULL };
 	const char *const	*names = is_put ? changes : reads;
 	char			*copy = mem_strdup(url), *value;
 	bool			 is_valid = copy != NULL &&
@@ -179,19 +180,45 @@ read_query(const char *url, bool is_put, struct buf *out)
 	}
 	is_valid = is_valid && *copy == '\0' && (!is_put || *url != '\0');
 	mem_free(copy);
-	return is_valid && buf_putc(out, '}') == 0;
+	return is_valid;
 }
 
+/*
+ * Ends the query's object.  A private instance may also have the accounts of
+ * other runs, so a run names its own vendors, and their kinds are added.
+ */
 static int
-put_addresses(const struct conf *conf, struct buf *out)
+put_accounts(const struct call *c, struct buf *addresses, struct buf *query)
 {
+	const struct conf	*conf = c->gateway->conf;
 	const struct conf_kind	*k = conf->kinds;
-	int			 rc = buf_putc(out, '{');
+	char			*url = mem_strdup(c->url), *vendors;
+	struct buf		 kinds;
+	int			 rc;
 
-	for (; rc == 0 && k < conf->kinds + conf->nkinds; k++)
-		if (k->account == k)
-			rc = put_pair(out, k->prefix, provider_base(k->api));
-	return rc == 0 ? buf_putc(out, '}') : rc;
+	if (url == NULL)
+		return PO_ENOMEM;
+	vendors = url_take_parameter(url, "vendors");
+	buf_init(&kinds, PARAMETER_MAX);
+	if ((rc = buf_putc(addresses, '{')) == 0)
+		rc = buf_putc(&kinds, '{');
+	for (; rc == 0 && k < conf->kinds + conf->nkinds; k++) {
+		if (k->account == NULL || (vendors != NULL &&
+		    !conf_lists_vendor(vendors, provider_secret_name(k->api))))
+			continue;
+		if ((rc = put_pair(&kinds, k->name, k->account->prefix)) == 0 &&
+		    k->account == k)
+			rc = put_pair(addresses, k->prefix,
+			    provider_base(k->api));
+	}
+	if (rc == 0 && vendors != NULL)
+		rc = buf_printf(query, ",\"kinds\":%s}", buf_text(&kinds));
+	if (rc == 0 && (rc = buf_putc(query, '}')) == 0)
+		rc = buf_putc(addresses, '}');
+	buf_done(&kinds);
+	mem_free(vendors);
+	mem_free(url);
+	return rc;
 }
 
 void
@@ -214,7 +241,7 @@ report_admit(struct call *c)
 		    "takes GET, or PUT with limit=USD, redo=TASK or "
 		    "new_address=replay|buy. Providers' paths follow it after "
 		    "a slash.");
-	else if (put_addresses(c->gateway->conf, &addresses) != 0 ||
+	else if (put_accounts(c, &addresses, &query) != 0 ||
 	    conf_put_labels(c->gateway->conf, &labels) != 0)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
 	else

@@ -29,6 +29,8 @@ BEGIN
 	   AND t.cancel_requested_at IS NULL AND t.id <> ALL (p_over_budget)
 	   AND NOT EXISTS (SELECT FROM payonce.collected_job j WHERE j.job_id = t.job_id
 		AND NOT EXISTS (SELECT FROM payonce.task_exception e WHERE e.task_id = t.id))
+	   AND NOT EXISTS (SELECT FROM payonce.task_exception e
+		WHERE e.task_id = t.id AND e.awaits = 'key')
 	   ) IS TRUE
 	RETURNING t.id, t.attempt, t.status, t.status, 'marked', t.detail, false;
 END $$;

@@ -9,6 +9,9 @@
 -- A stopped job can also be collected: while its keeper drains, its sent requests are
 -- served, except vendor batches.  A task that returns to the queue or parks is stopped
 -- again, and write() marks none of the job's tasks, so nothing is bought.
+--
+-- Runs share a supervisor, which has one key for each vendor.  A run's task is served only
+-- while that key is its own.  Otherwise it has a task_exception that awaits 'key'.
 
 -- The name that a batch has as a guest.
 CREATE OR REPLACE FUNCTION payonce.batch_name(p_key text) RETURNS text
@@ -112,7 +115,7 @@ BEGIN
 	 WHERE c.job_id IN (SELECT payonce.site_jobs(p_guest));
 	DELETE FROM payonce.task_exception e WHERE NOT EXISTS (
 	    SELECT FROM payonce.generation_task t
-	     WHERE t.id = e.task_id AND t.finished_at IS NULL AND (e.awaits IS NOT NULL
+	     WHERE t.id = e.task_id AND t.finished_at IS NULL AND (e.awaits <> 'key'
 		OR coalesce(payonce.guest_of(t.kind), '') <> p_guest));
 	UPDATE payonce.kind_hold h SET probe_task = NULL FROM payonce.generation_task t
 	 WHERE t.id = h.probe_task AND payonce.is_stopped(t, payonce.stopped_work());
@@ -152,12 +155,72 @@ BEGIN
 	IF v_new <> v_old THEN
 		INSERT INTO payonce.task_exception AS e SELECT payonce.open_tasks(p_job), v_old
 		    ON CONFLICT (task_id) DO UPDATE SET awaits = v_old
-		 WHERE coalesce(e.awaits, 'headers') = 'headers';
+		 WHERE coalesce(e.awaits, 'headers') IN ('headers', 'key');
 		DELETE FROM payonce.task_exception e
 		 WHERE e.awaits = v_new AND e.task_id IN (SELECT payonce.open_tasks(p_job));
 		UPDATE payonce.job j SET servers = v_new WHERE j.id = p_job;
 	END IF;
 	PERFORM pg_notify('payonce_new', '*');
+END $$;
+
+-- Stops these tasks until their run brings its key for their vendor.
+CREATE OR REPLACE FUNCTION payonce.await_key(p_tasks bigint[]) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	INSERT INTO payonce.task_exception AS e SELECT unnest(p_tasks), 'key'
+	    ON CONFLICT (task_id) DO UPDATE SET awaits = 'key' WHERE e.awaits IS NULL;
+END $$;
+
+-- resume_job() for a run that has brought the keys of p_kinds, {kind: account}, and no
+-- others.  If the run has bought at two servers of one account, a task that awaits its
+-- key may belong to either, and waits until the program asks for it.
+CREATE OR REPLACE FUNCTION payonce.resume_run(p_job bigint, p_addresses jsonb, p_kinds jsonb)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_keyless bigint[] := ARRAY(SELECT t.id
+	    FROM payonce.stopped_work() s, payonce.generation_task t
+	    LEFT JOIN payonce.kind k USING (kind)
+	   WHERE t.job_id = p_job AND t.finished_at IS NULL AND p_job = ANY (s.jobs)
+	     AND t.id <> ALL (s.served) AND NOT p_kinds ? t.kind
+	     AND (k.kind IS NULL OR k.provider IS NOT NULL));
+BEGIN
+	PERFORM payonce.resume_job(p_job, p_addresses);
+	PERFORM payonce.await_key(v_keyless);
+	DELETE FROM payonce.task_exception e USING payonce.generation_task t
+	 WHERE e.awaits = 'key' AND t.id = e.task_id AND t.job_id = p_job AND p_kinds ? t.kind
+	   AND NOT EXISTS (SELECT FROM payonce.run_address r
+		WHERE r.job_id = p_job AND r.account = p_kinds->>t.kind AND r.salt IS DISTINCT FROM
+		    payonce.run_salt(p_job, r.account, p_addresses->>r.account));
+	IF FOUND THEN
+		PERFORM pg_notify('payonce_new', '*');
+	END IF;
+END $$;
+
+-- Stops the runs' tasks of these kinds, whose key is about to be replaced.  jobs: those
+-- whose collection this ends.  A request in flight would be polled without a further claim,
+-- so then nothing changes, and busy_run is its run.
+CREATE OR REPLACE FUNCTION payonce.stop_kinds(p_kinds text[], OUT jobs bigint[],
+    OUT busy_run text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_tasks	bigint[] := ARRAY(SELECT t.id FROM payonce.generation_task t
+		    WHERE t.kind = ANY (p_kinds) AND t.finished_at IS NULL
+		      AND t.job_id IN (SELECT r.job_id FROM payonce.run r)
+		    ORDER BY t.id FOR NO KEY UPDATE);
+BEGIN
+	SELECT array_agg(DISTINCT t.job_id), min(r.name) FILTER (WHERE t.status = 'RUNNING'
+		AND t.lease_expires_at > now() AND t.lease_owner = ANY (payonce.live_hosts()))
+	  INTO jobs, busy_run
+	  FROM payonce.stopped_work() s, payonce.generation_task t JOIN payonce.run r USING (job_id)
+	 WHERE t.id = ANY (v_tasks) AND t.status IN ('RUNNING', 'SUBMITTED')
+	   AND NOT payonce.is_stopped(t, s);
+	PERFORM payonce.await_key(v_tasks) WHERE busy_run IS NULL;
 END $$;
 
 -- A command has named this task, by its key or id, and waits for it.

@@ -45,7 +45,8 @@ DECLARE
 	      AND h.owner IN (SELECT payonce.host_of(unnest(payonce.live_hosts()))));
 BEGIN
 	RETURN QUERY WITH sent AS (
-		SELECT CASE WHEN e.awaits IS NULL THEN s.job_id END AS job_id, w.is_left,
+		SELECT CASE WHEN e.awaits IS NULL THEN s.job_id WHEN e.awaits = 'key' THEN t.job_id
+		    END AS job_id, w.is_left,
 		    CASE WHEN w.is_left THEN payonce.collect_by(t) END AS collect_by
 		  FROM payonce.kind k JOIN payonce.generation_task t ON t.kind = k.kind
 		  LEFT JOIN payonce.stopped_job s ON s.job_id = t.job_id
@@ -67,4 +68,24 @@ BEGIN
 	    END,
 	    payonce.uncollected_advice(s.uncollected, s.collect_by))
 	  FROM sums s ORDER BY 1;
+END $$;
+
+-- The queued jobs of a run: its program has their task numbers, so they are bought although
+-- nobody waits.  is_blocked: by a limit or a hold, which only a person or a new day ends.
+CREATE OR REPLACE FUNCTION payonce.queued_jobs(p_job bigint)
+RETURNS TABLE (id bigint, is_stopped boolean, is_blocked boolean)
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_custom_plan
+AS $$
+BEGIN
+	RETURN QUERY SELECT t.id,
+	    ((t.job_id = ANY (s.jobs) OR t.id = ANY (s.tasks)) AND t.id <> ALL (s.served)) IS TRUE,
+	    t.status = 'PENDING' AND ((payonce.call_hold(t.kind)).reason IS NOT NULL
+		OR (NOT t.due AND (t.reason = 'budget'
+		    OR (t.reason = 'reserved' AND t.wait_cause = 'held'))) IS TRUE)
+	  FROM payonce.generation_task t JOIN payonce.call c ON c.task_id = t.id,
+	       payonce.stopped_work() s
+	 WHERE t.job_id = p_job AND t.finished_at IS NULL AND t.status IN ('PENDING', 'RUNNING')
+	   AND t.submit_started_at IS NULL AND c.is_detached;
 END $$;

@@ -97,7 +97,7 @@ class Instance(TestCase):
         console = h.start("payonce", "console", OPENAI_API_KEY=None)
         url = re.search(r"http://\S+", read_until(console, "Ctrl-C"))[0]
         self.assertIn("Jobs", fetch(url + "jobs"))
-        self.assertIn("different key", h.run("other", "true", OPENAI_API_KEY=OTHER_KEY, status=1))
+        self.assertIn("different key", h.run("other", "true", OPENAI_API_KEY=OTHER_KEY))
         gateway = h.start("payonce", "gateway", "--real-money")
         read_until(gateway, "Ctrl-C")
         finish(holder)

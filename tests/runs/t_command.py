@@ -67,7 +67,7 @@ class Command(TestCase):
         for name in "OPENAI_BASE_URL", "ANTHROPIC_BASE_URL", "GOOGLE_GEMINI_BASE_URL":
             self.assertRegex(variables[name], f"^{variables['PAYONCE_RUN_URL']}/")
         self.assertIn("different key", rig.finish(site.run(
-            "other", "true", keys=(), OPENAI_API_KEY="another"), 1)[1])
+            "other", "true", keys=(), OPENAI_API_KEY="another"))[1])
         rig.finish(holder)
 
     def test_the_configured_gateway(self):

@@ -257,6 +257,7 @@ BEGIN
 END $$;
 
 -- Applies the parameters of PUT /run/NAME/ATTEMPT.  p_addresses: {account: URL}.
+-- For vendors=, the gateway gives only those vendors' addresses, and adds their kinds to o.
 CREATE OR REPLACE FUNCTION payonce.run_change(p_client text, p_run text,
     p_attempt text, o jsonb, p_addresses jsonb) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
@@ -264,6 +265,7 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	v_job	bigint;
+	v_attempt payonce.run_attempt;
 BEGIN
 	IF o->>'limit' !~ '^(none|[0-9]{1,12}([.][0-9]{1,12})?)$' THEN
 		RAISE 'limit must be an amount in USD such as 2.50, or none'
@@ -295,12 +297,22 @@ BEGIN
 		    split_part(p, '=', 2)) FROM string_to_table(o->>'price', ' ') p
 		    WHERE p <> ''), a.prices),
 	       killed_at = CASE WHEN o ? 'killed' THEN now() ELSE a.killed_at END
-	 WHERE a.attempt = p_attempt AND a.job_id = v_job;
-	PERFORM payonce.run_locate(v_job, e.key, e.value, o->>'new_address')
-	   FROM jsonb_each_text(p_addresses) e WHERE o ? 'new_address'
+	 WHERE a.attempt = p_attempt AND a.job_id = v_job RETURNING a.* INTO v_attempt;
+	PERFORM payonce.run_locate(v_job, e.key, e.value, v_attempt.new_address)
+	   FROM jsonb_each_text(p_addresses) e
+	  WHERE o ?| '{new_address,kinds}' AND v_attempt.new_address IS NOT NULL
 	    AND (payonce.run_former_address(v_job, e.key, e.value)).address <> '';
-	PERFORM payonce.resume_job(v_job, p_addresses)
-	  WHERE o->>'replay' IS DISTINCT FROM 'only' AND NOT o ? 'killed';
+	IF o ? 'killed' THEN
+		-- A private run buys nothing after a signal, unless another attempt is active.
+		PERFORM payonce.await_key(ARRAY(SELECT q.id FROM payonce.queued_jobs(v_job) q))
+		  WHERE v_attempt.serves_all AND NOT payonce.run_is_active(v_job);
+	ELSIF v_attempt.replay = 'only' OR v_attempt.killed_at IS NOT NULL OR o ?| '{said,direct}' THEN
+		NULL;
+	ELSIF o ? 'kinds' THEN
+		PERFORM payonce.resume_run(v_job, p_addresses, o->'kinds');
+	ELSE
+		PERFORM payonce.resume_job(v_job, p_addresses);
+	END IF;
 	PERFORM payonce.run_park(v_job, p_attempt, p_client, o->>'park') WHERE o ? 'park';
 	PERFORM payonce.run_redo(v_job, p_client, CASE w WHEN 'last'
 	    THEN payonce.run_redo_last(v_job, p_attempt) ELSE w END)
@@ -465,7 +477,13 @@ BEGIN
 		ELSE (SELECT coalesce(a.detail, a.fault) FROM payonce.answer(t.id) a
 		    WHERE a.fault IS NOT NULL) END
 		FROM payonce.generation_task t WHERE t.id = v_last),
+	    'queued', (SELECT jsonb_build_object('calls', count(*),
+		    'tasks', (array_agg(q.id ORDER BY q.id))[:1000],
+		    'are_stopped', bool_and(q.is_stopped))
+		FROM payonce.queued_jobs(p_job) q HAVING count(*) > 0),
 	    'expiry', (SELECT jsonb_build_object('collect_by', e.at,
+		    'is_stopped', EXISTS (SELECT FROM payonce.uncollected() u
+			WHERE u.job_id = p_job AND u.uncollected > 0),
 		    'advice', payonce.uncollected_advice(e.calls, e.at))
 		FROM (SELECT count(t.submit_started_at), min(payonce.collect_by(t))
 		    FROM payonce.generation_task t

@@ -1,0 +1,141 @@
+/*
+ * keys.c - the rule for a run's keys, whether exported or adopted.
+ *
+ * The instance has one key for each vendor.  If another command has it, a run
+ * that has called that vendor before is refused, since it would buy those calls
+ * again.  Any other run sends its calls there directly, with a warning.
+ */
+#include "cli/run/keys.h"
+
+#include <poll.h>
+#include <string.h>
+
+#include "cli/advice/again.h"
+#include "cli/instance/site.h"
+#include "cli/run/keyring.h"
+#include "cli/run/own.h"
+#include "common/conf/conf.h"
+#include "common/conf/runs.h"
+#include "common/process/exitcodes.h"
+
+enum { RELOAD_MS = 30000, TICK_MS = 5 };
+
+/* Until its reload, the gateway may have another run's key and server. */
+bool
+keys_are_loaded(const struct attempt *a, const char *vendors)
+{
+	char		 name[64], path[SITE_PATH_MAX];
+	struct jtext	 account;
+	size_t		 len;
+
+	for (; *vendors != '\0'; vendors += len + (vendors[len] == ' ')) {
+		len = strcspn(vendors, " ");
+		(void)snprintf(name, sizeof(name), "%.*s", (int)len, vendors);
+		(void)snprintf(path, sizeof(path), "%s/secrets/%s",
+		    a->own->state, name);
+		account = report_find(a, "accounts", "key", name);
+		if (account.at == NULL || conf_stamp_key(path) !=
+		    count_of(jtext_child(account, "stamp")))
+			return false;
+	}
+	return true;
+}
+
+bool
+keys_resume(struct attempt *a, const char *vendor)
+{
+	const struct mono	 deadline = mono_add_ms(mono_now(), RELOAD_MS);
+	char			 query[TEXT_MAX];
+
+	(void)snprintf(query, sizeof(query), "?vendors=%s", vendor);
+	while (!report_get(a, "?keys") || !keys_are_loaded(a, vendor) ||
+	    !report_put(a, query))
+		if (mono_left_ms(deadline) == 0 || poll(NULL, 0, TICK_MS) != 0)
+			return false;
+	return true;
+}
+
+/* An account has the name of its key, or else of a provider with that key. */
+bool
+keys_has_called(const struct attempt *a, const char *vendor)
+{
+	const struct conf_provider	*p;
+	struct conf			*conf = instance_load_conf(
+					    &a->own->options, NULL);
+	PGresult			*res = NULL;
+	bool				 is_found;
+
+	a->cli->conf_path = a->own->conf;
+	if (conf != NULL && db_open(a->cli) == 0)
+		res = db_query(a->cli, "SELECT a.account FROM payonce.run r "
+		    "JOIN payonce.run_address a USING (job_id) WHERE r.name = "
+		    "$1 UNION SELECT t.provider FROM payonce.run r JOIN "
+		    "payonce.generation_task t USING (job_id) WHERE r.name = "
+		    "$1", 1, &a->name);
+	db_close(a->cli);
+	a->cli->conf_path = NULL;
+	is_found = res == NULL;
+	for (int row = 0; res != NULL && row < PQntuples(res); row++) {
+		p = conf_find_provider(conf, PQgetvalue(res, row, 0));
+		is_found |= strcmp(vendor, p == NULL ? PQgetvalue(res, row, 0) :
+		    provider_secret_name(p->provider)) == 0;
+	}
+	PQclear(res);
+	conf_free(&conf);
+	return is_found;
+}
+
+void
+keys_print_refusal(const struct attempt *a, const char *vendor,
+    const char *holder)
+{
+	if (holder[0] == '\0')
+		cli_fail(a->cli, NULL, "the key for %s was not adopted, for "
+		    "the reason above, so nothing is sent there", vendor);
+	else
+		cli_fail(a->cli, NULL, "another running command, %s, uses %s "
+		    "with a different key or base URL; wait for it to end. "
+		    "This run's calls there are refused, since they would be "
+		    "bought again", holder, vendor);
+}
+
+void
+keys_print_remedy(const char *holder)
+{
+	(void)fprintf(stderr, "Another running command, %s, uses that vendor "
+	    "with a different key or base URL. To protect such calls, wait for "
+	    "it to end, or give this project its own --state DIR. "
+	    SITE_OTHER_STATE ".\n", holder);
+}
+
+int
+keys_check_exported(const struct attempt *a)
+{
+	char	 holder[HOLDER_SIZE];
+
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
+		if (sdks_find_key(s->vendor) != s ||
+		    !keyring_is_taken(a, s->vendor, holder) ||
+		    !keys_has_called(a, s->vendor))
+			continue;
+		keys_print_refusal(a, s->vendor, holder);
+		(void)fputs("  The program was not started. Once that command "
+		    "has ended:\n", stderr);
+		again_print(stderr, &(struct again){ .is_whole = true });
+		return EXIT_CODE_FAILED;
+	}
+	return 0;
+}
+
+bool
+keys_print_closing(const struct attempt *a)
+{
+	const struct ring_key	*k, *last = NULL;
+
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
+		if ((k = keyring_find(s->vendor))->was_refused && k != last) {
+			keys_print_refusal(a, s->vendor, k->holder);
+			last = k;
+		}
+	return last != NULL;
+}
