@@ -13,6 +13,9 @@
 #include "gateway/call.h"
 #include "gateway/run/adopted.h"
 
+/* The task's model if a run's request leaves that choice to the vendor. */
+#define MODEL_UNNAMED	"default"
+
 /* Where no single provider lists the models, they are those of the kinds. */
 static bool
 asks_for_models(const struct call *c)
@@ -181,6 +184,19 @@ read_unlisted(struct call *c)
 	return rc != 0 ? rc : prepare_paid(c);
 }
 
+static bool
+lacks_model(const struct call *c)
+{
+	return c->order.model == NULL &&
+	    provider_model_member(c->route.provider, &c->route.url) != NULL;
+}
+
+static bool
+adds_model(const struct call *c)
+{
+	return !c->route.kind->is_for_runs || c->run.name[0] == '\0';
+}
+
 /*
  * A preloaded request must reach its vendor unchanged, also where the listed
  * path would refuse its body or add a model.
@@ -189,8 +205,21 @@ static bool
 is_unusual(const struct call *c, int rc)
 {
 	return c->preloaded.has_vendor_key && (rc == PO_EINVAL ||
-	    rc == PO_ERANGE || (rc == 0 && c->order.model == NULL &&
-	    provider_model_member(c->route.provider, &c->route.url) != NULL));
+	    rc == PO_ERANGE || (rc == 0 && lacks_model(c) && adds_model(c)));
+}
+
+/*
+ * The task needs a model, or it would be priced as its kind's.  With the
+ * vendor's own key, release 0.8 recorded such a request as an unlisted one.
+ */
+static int
+leave_unnamed(struct call *c)
+{
+	if (c->run.former == NULL && c->preloaded.has_vendor_key &&
+	    (c->run.former = mem_strdup(c->route.bare)) == NULL)
+		return PO_ENOMEM;
+	c->order.model = mem_strdup(MODEL_UNNAMED);
+	return c->order.model != NULL ? 0 : PO_ENOMEM;
 }
 
 static int
@@ -222,6 +251,9 @@ read_provider_call(struct call *c)
 	}
 	if (rc == 0 && c->found == ROUTE_FOUND)
 		c->run.former = former_url(c);
+	if (rc == 0 && c->found == ROUTE_FOUND && lacks_model(c) &&
+	    !adds_model(c) && (rc = leave_unnamed(c)) != 0)
+		return rc;
 	/* Without a model it would get its kind's, which 0.6 did not add. */
 	if (c->run.former != NULL && c->order.model == NULL &&
 	    c->route.url.what == SERVED_SUBMIT && unlisted_kind(c) != NULL)
