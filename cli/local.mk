@@ -177,6 +177,7 @@ libcli_a_SOURCES = \
 	cli/money/merge.h \
 	cli/run/adopt.c \
 	cli/run/bypass.c \
+	cli/run/channels.c \
 	cli/run/choices.c \
 	cli/run/closing.c \
 	cli/run/command.c \

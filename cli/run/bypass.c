@@ -10,8 +10,9 @@
 #include "cli/run/keyring.h"
 #include "cli/run/preload.h"
 #include "cli/vendors/sdks.h"
+#include "provider/token.h"
 
-enum { HOSTS_COUNTED = 64, HOSTS_SHOWN = 3, HOST_LEN = 264 };
+enum { HOSTS_COUNTED = 64, HOSTS_SHOWN = 3, HOST_LEN = 344 };
 
 #define HOST_CHARACTERS	"abcdefghijklmnopqrstuvwxyz0123456789.-_:[]"
 
@@ -29,21 +30,34 @@ compare_hosts(const void *x, const void *y)
 	    strcmp(a->name, b->name);
 }
 
-/* The modules write a line for each POST.  The busiest host comes first. */
+FILE *
+bypass_open_note(const struct attempt *a, const char *name)
+{
+	char	 path[PATH_MAX + 16];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", a->notes, name);
+	return a->notes[0] != '\0' ? fopen(path, "re") : NULL;
+}
+
+/*
+ * The modules write a line for each POST, with the end of its path.  --protect
+ * would not record a request for a token.  The busiest host comes first.
+ */
 static size_t
 read_hosts(const struct attempt *a, struct host ret[HOSTS_COUNTED])
 {
-	char	 path[PATH_MAX + 16], name[HOST_LEN];
+	char	 name[HOST_LEN], *tab;
 	size_t	 count = 0, i;
-	FILE	*file;
+	FILE	*file = bypass_open_note(a, ".hosts");
 
-	(void)snprintf(path, sizeof(path), "%s/.hosts", a->notes);
-	if (a->notes[0] == '\0' || (file = fopen(path, "re")) == NULL)
+	if (file == NULL)
 		return 0;
 	while (fgets(name, sizeof(name), file) != NULL) {
-		if (name[strspn(name, HOST_CHARACTERS)] != '\n')
-			continue;
 		name[strcspn(name, "\n")] = '\0';
+		tab = name + strspn(name, HOST_CHARACTERS);
+		if (*tab != '\t' || token_is_path(tab + 1))
+			continue;
+		*tab = '\0';
 		for (i = 0; i < count && strcmp(ret[i].name, name) != 0;)
 			i++;
 		if (i == count && count < HOSTS_COUNTED) {
@@ -56,6 +70,18 @@ read_hosts(const struct attempt *a, struct host ret[HOSTS_COUNTED])
 	(void)fclose(file);
 	qsort(ret, count, sizeof(*ret), compare_hosts);
 	return count;
+}
+
+bool
+bypass_has_hosts(const struct attempt *a)
+{
+	struct host	 hosts[HOSTS_COUNTED];
+	FILE		*channels = bypass_open_note(a, ".channels");
+
+	if (channels == NULL)
+		return read_hosts(a, hosts) > 0;
+	(void)fclose(channels);
+	return true;
 }
 
 static void
@@ -107,6 +133,7 @@ bypass_print(const struct attempt *a)
 	if (a->own == NULL)
 		return false;
 	print_hosts(a);
+	channels_print(a);
 	if (*text_of(report_member(a, "without_preload"), "", runtime) != '\0')
 		(void)fprintf(stderr, "payonce: warning: a %s process ran "
 		    "without the preload, so payonce has seen only its calls "
@@ -120,6 +147,6 @@ bypass_print(const struct attempt *a)
 		    "preload, and the program had the vendor's own key in %s. "
 		    "Any call with that key went past payonce.\n", variable);
 	else
-		return false;
+		return bypass_has_hosts(a);
 	return true;
 }

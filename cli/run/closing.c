@@ -297,7 +297,7 @@ closing_print(const struct attempt *a, int status)
 	}
 	if (has_started && !report_is_old(a) &&
 	    report_count(a, "arrived") + report_count(a, "direct") == 0 &&
-	    jtext_is_empty(report_member(a, "causes")))
+	    jtext_is_empty(report_member(a, "causes")) && !bypass_has_hosts(a))
 		variables_print_unused(a, has_failed);
 	if (passed.at != NULL)
 		(void)fprintf(stderr, "payonce: warning: --pass forwarded %lld "

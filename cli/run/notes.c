@@ -37,6 +37,9 @@ notes_print_differences(const struct attempt *a)
 		    report_count(a, "difference/task"),
 		    report_count(a, "difference/old_task"));
 		print_place(report_member(a, "difference"), "");
+		(void)fputs("  That is expected, and nothing was bought twice, "
+		    "if the program keeps its own results and has skipped "
+		    "those calls.\n", stderr);
 	}
 	if (report_count(a, "miss/old_task") > 0) {
 		(void)fprintf(stderr, "payonce: the first request without a "

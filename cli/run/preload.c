@@ -21,6 +21,7 @@
 #include "common/text.h"
 
 #define MAP_VARIABLE	"PAYONCE_PRELOAD"
+#define SEED_VARIABLE	"PYTHONHASHSEED"
 
 static int
 put_member(struct buf *out, const char *name, const char *text, size_t len)
@@ -69,6 +70,26 @@ prepend(const char *name, char *ours, const char *separator, struct buf *out)
 	return is_set;
 }
 
+/*
+ * Python orders a set anew at each start, and so would a prompt that is made
+ * from one.  Recorded calls depend on this value, so it must never change.
+ */
+static bool
+fix_hash_seed(const struct attempt *a, struct buf *out)
+{
+	const char	*value = getenv(SEED_VARIABLE);
+	char		 seed[16];
+	uint32_t	 hash = 2166136261u;	/* FNV-1a */
+
+	for (const char *c = a->name; *c != '\0'; c++)
+		hash = (hash ^ (unsigned char)*c) * 16777619u;
+	(void)snprintf(seed, sizeof(seed), "%u", hash | 1);
+	if (value == NULL || value[0] == '\0')
+		value = seed;
+	return put_member(out, "seed", value, strlen(value)) == 0 &&
+	    setenv(SEED_VARIABLE, seed, value == seed) == 0;
+}
+
 static bool
 is_here(const struct attempt *a, const char *path)
 {
@@ -100,7 +121,8 @@ list_saved(const struct attempt *a, struct buf *out)
 	db_close(a->cli);
 	a->cli->conf_path = NULL;
 	for (int row = 0; rc == 0 && row < PQntuples(res); row++)
-		if (is_here(a, db_text(res, row, "path")))
+		if (db_text(res, row, "path") == NULL ||
+		    is_here(a, db_text(res, row, "path")))
 			rc = buf_printf(out, "%s %s\n", db_text(res, row,
 			    "digest"), db_text(res, row, "url"));
 	PQclear(res);
@@ -120,7 +142,7 @@ export_map(const struct attempt *a, const char *dir, const char *saved)
 
 	buf_init(&map, MAP_MAX);
 	is_set = buf_putc(&map, '{') == 0 &&
-	    map_put(a, saved, &map) &&
+	    map_put(a, saved, &map) && fix_hash_seed(a, &map) &&
 	    put_attempt(a, &map) && buf_puts(&map, ",\"variables\":[") == 0 &&
 	    prepend("PYTHONPATH", mem_printf("%s/python", dir), ":", &map) &&
 	    buf_putc(&map, ',') == 0 && prepend("NODE_OPTIONS", mem_printf(

@@ -48,6 +48,14 @@ void	adopt_serve(struct attempt *);
 
 /* Returns whether payonce cannot know that it has seen every call. */
 bool	bypass_print(const struct attempt *);
+/* Whether it will name a host. */
+bool	bypass_has_hosts(const struct attempt *);
+/* Opens a file that the modules have written; NULL if there is none. */
+FILE	*bypass_open_note(const struct attempt *, const char *name);
+
+/* channels.c */
+
+void	channels_print(const struct attempt *);
 
 /* uncounted.c */
 

@@ -44,4 +44,5 @@ if (process.env.PAYONCE_PRELOAD && !(started in events)) {
     require("node:fs").writeFileSync(`${JSON.parse(process.env.PAYONCE_PRELOAD).notes}/.loaded`, "");
   } catch {}
   globalThis.fetch = Object.assign((/** @type {any} */ input, /** @type {any} */ init) => send(input, init), original);
+  require("./bun_channels.cjs");
 }

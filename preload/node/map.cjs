@@ -10,7 +10,7 @@ const fs = require("node:fs");
  */
 
 /** @type {{host: string, port: number, path: string, key?: string, any_key?: string, notes: string, origins: string,
- *          credentials: string, keys: string[], rules: Rule[], variables: [string, string, string][]}} */
+ *          seed: string, credentials: string, keys: string[], rules: Rule[], variables: [string, string, string][]}} */
 const map = JSON.parse(Reflect.get(require("node:events"), Symbol.for("payonce.preload")));
 const origins = new RegExp(map.origins);
 const gateway = `http://${map.host}:${map.port}`;
@@ -148,6 +148,13 @@ function chooseKey(rule, keys) {
   return earlier && [earlier[0], `Earlier ${earlier[1]}`];
 }
 
+/** Whether a request takes a credential to another machine.  @param {URL} url @param {Headers} headers */
+function sendsCredential(url, headers) {
+  const credential = new RegExp(map.credentials, "i");
+  return !/^(localhost|.*\.localhost|127\.[\d.]+|0\.0\.0\.0|\[::1])$/.test(url.hostname) &&
+    [...headers, ...url.searchParams].some(([name]) => credential.test(name) && !/^sec-websocket-key$/i.test(name));
+}
+
 /**
  * Counts a POST with a credential to a host that payonce does not know.
  * @param {string} method @param {string} origin @param {string} target @param {Headers} headers
@@ -155,10 +162,23 @@ function chooseKey(rule, keys) {
 function noteOther(method, origin, target, headers) {
   if (method !== "POST") return;
   try {
-    const url = new URL(target.startsWith("/") ? origin + target : target), credential = new RegExp(map.credentials, "i");
-    if (!/^(localhost|.*\.localhost|127\.[\d.]+|0\.0\.0\.0|\[::1])$/.test(url.hostname) &&
-        [...headers, ...url.searchParams].some(([name]) => credential.test(name)))
-      fs.appendFileSync(`${map.notes}/.hosts`, `${url.host}\n`);
+    const url = new URL(target.startsWith("/") ? origin + target : target);
+    if (sendsCredential(url, headers))
+      fs.appendFileSync(`${map.notes}/.hosts`, `${url.host}\t/${url.pathname.replace(/\/+$/, "").replace(/.*\//, "").slice(-64)}\n`);
+  } catch {}
+}
+
+/**
+ * Notes a connection that cannot be diverted, if its host is a vendor's or gets a key.
+ * @param {string} how @param {() => [string, Headers]} read Returns the URL and the headers, and may throw.
+ */
+function noteChannel(how, read) {
+  try {
+    const [address, headers] = read(), url = new URL(address.replace(/^ws/i, "http"));
+    const standIn = [...headers, ...url.searchParams].find(([, value]) => map.key && value.includes(map.key))?.[0] ?? "";
+    const isVendor = ["https", "http"].some((scheme) => origins.test(`${scheme}://${url.host}`));
+    if (url.origin !== gateway && (isVendor || standIn || sendsCredential(url, headers)))
+      fs.appendFileSync(`${map.notes}/.channels`, `${url.host}\t${how}\t${standIn}\n`);
   } catch {}
 }
 
@@ -238,7 +258,8 @@ function keepPreload(pairs) {
   };
   for (const [name, ours, separator] of map.variables)
     if (!get(name).includes(ours)) set(name, `${ours}${get(name) && separator}${get(name)}`);
+  if (!get("PYTHONHASHSEED")) set("PYTHONHASHSEED", map.seed);
   if (!get("PAYONCE_PRELOAD")) set("PAYONCE_PRELOAD", JSON.stringify({ ...map, key: undefined }));
 }
 
-module.exports = { MARK, describeKeys, gateway, keepPreload, locate, map, noteOther, route, warn };
+module.exports = { MARK, describeKeys, gateway, keepPreload, locate, map, noteChannel, noteOther, route, warn };

@@ -2,7 +2,7 @@
 // mocks work above that point, so they see the program's own URL.
 "use strict";
 
-const { MARK, describeKeys, gateway, keepPreload, locate, map, noteOther, route, warn } = require("./map.cjs");
+const { MARK, describeKeys, gateway, keepPreload, locate, map, noteChannel, noteOther, route, warn } = require("./map.cjs");
 
 /** @typedef {import("./map.cjs").Headers} Headers */
 
@@ -86,10 +86,24 @@ function twinOfClient(client, prototype) {
   return twins.get(client);
 }
 
+/**
+ * undici's DNS interceptor sends a request to an IP address, and keeps the host's name for TLS.
+ * @param {any} client @param {any} options @returns {string | undefined}
+ */
+function originOf(client, options) {
+  const url = setting(client, "url");
+  if (!/^([\d.]+|\[.*])$/.test(url?.hostname) || !options?.servername || options.headers?.next) return url?.origin;
+  const host = `${options.servername}${url.port && ":"}${url.port}`;
+  return pairsOf(options.headers).some(([name, value]) => /^host$/i.test(name) && [host, options.servername].includes(value))
+    ? `${url.protocol}//${host}` : url.origin;
+}
+
 /** For fetch and undici, whose agents, pools and proxies all end in a Client.  @param {any} prototype */
 function patchClient(prototype) {
   wrap(prototype, "dispatch", function (dispatch, options, handler) {
-    const origin = setting(this, "url")?.origin;
+    const origin = originOf(this, options);
+    if (options?.upgrade && !options.headers?.next)
+      noteChannel("WebSocket", () => [new URL(options.path, origin).href, pairsOf(options.headers)]);
     const isPlain = origin && options && !options.upgrade;
     const direct = isPlain && pastProxy(origin, String(options.path));
     const address = isPlain && !direct && locate(origin, String(options.path));
@@ -209,6 +223,27 @@ function patchAgent(prototype) {
   });
 }
 
+/** The package ws makes its own connections, so no agent sees its requests.  @param {any} prototype */
+function patchRequest(prototype) {
+  wrap(prototype, "onSocket", function (onSocket, ...args) {
+    if (this.getHeader?.("upgrade"))
+      noteChannel("WebSocket", () => [new URL(this.path, `${this.protocol}//${this.getHeader("host")}`).href, headersOf(this)]);
+    return onSocket.apply(this, args);
+  });
+  // The global agents may be older than the preload.
+  patch(require("node:http").Agent.prototype);
+}
+
+/** For gRPC and other users of http2.  @param {any} session Or its prototype.  @param {string} [authority] */
+function watchSession(session, authority) {
+  wrap(session, "request", function (request, headers, ...rest) {
+    if (headers?.[":method"] === "POST")
+      noteChannel(/grpc/.test(headers["content-type"]) ? "gRPC" : "HTTP/2", () => [
+        `https://${headers[":authority"] ?? authority ?? setting(this, "authority")}${headers[":path"] ?? "/"}`, pairsOf(headers)]);
+    return request.call(this, headers, ...rest);
+  });
+}
+
 /** A child keeps the preload, whatever environment it gets.  @param {any} options Those of Node's own spawn(). */
 function prepareChild(options) {
   if (!Array.isArray(options?.envPairs)) return;
@@ -237,8 +272,8 @@ function patch(prototype) {
       if (has("dispatch") && !channel) watchUndici();
       if (has("pipelining") && "dispatch" in prototype) patchClient(prototype);
       else if (has("addRequest")) patchAgent(prototype);
-      // The global agents may be older than the preload.
-      else if (has("onSocket")) patch(require("node:http").Agent.prototype);
+      else if (has("onSocket")) patchRequest(prototype);
+      else if (has("request") && "goaway" in prototype) watchSession(prototype);
       else if (has("spawn") && prototype.constructor.name === "ChildProcess") patchChild(prototype);
     } catch (error) {
       warnOnce(prototype.constructor.name, error);
@@ -246,4 +281,4 @@ function patch(prototype) {
   }
 }
 
-module.exports = { prepareChild, patch };
+module.exports = { pairsOf, prepareChild, patch, watchSession };

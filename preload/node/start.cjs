@@ -37,7 +37,7 @@ if (map && !(started in EventEmitter)) {
     const prototype = Object.getPrototypeOf(this);
     if (prototype && !seen.has(prototype)) {
       seen.add(prototype);
-      if (["dispatch", "addRequest", "onSocket", "spawn"].some((name) => name in prototype))
+      if (["dispatch", "addRequest", "onSocket", "goaway", "spawn"].some((name) => name in prototype))
         require("./patches.cjs").patch(prototype);
     }
     return init.apply(this, args);

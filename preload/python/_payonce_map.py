@@ -139,15 +139,35 @@ def find_rule(subject: str, url: str, keys: Headers, may_ask: bool) -> Rule:
                  and ("account" not in rule or choose_key(rule, keys))), {})
 
 
-def note_other(origin: str, target: str, pairs: Iterable[Tuple[object, object]]) -> None:
+def is_loopback(host: str) -> bool:
+    return bool(re.match(r"(localhost|.*\.localhost|127\.[\d.]+|0\.0\.0\.0|\[?::1]?)(:\d+)?$", host))
+
+
+def has_credential(places: Headers) -> bool:
+    return any(re.match(MAP["credentials"], name, re.IGNORECASE) and name.lower() != "sec-websocket-key"
+               for name, _ in places)
+
+
+def add_note(name: str, *fields: str) -> None:
+    with contextlib.suppress(OSError), open(os.path.join(MAP["notes"], name), "ab", buffering=0) as file:
+        file.write("\t".join(fields).encode() + b"\n")
+
+
+def note_other(origin: str, target: str, headers: Headers) -> None:
     """Counts a POST with a credential to a host that payonce does not know."""
-    names = [text(name) for name, _ in pairs] + [name for name, _ in parse_qsl(target.partition("?")[2])]
-    host = origin.partition("//")[2]
-    if re.match(r"(localhost|.*\.localhost|127\.[\d.]+|0\.0\.0\.0|\[?::1]?)(:\d+)?$", host) or not any(
-            re.match(MAP["credentials"], name, re.IGNORECASE) for name in names):
-        return
-    with contextlib.suppress(OSError), open(os.path.join(MAP["notes"], ".hosts"), "ab", buffering=0) as file:
-        file.write(host.encode() + b"\n")
+    host, (path, _, query) = origin.partition("//")[2], target.partition("?")
+    if not is_loopback(host) and has_credential(headers + parse_qsl(query)):
+        add_note(".hosts", host, "/" + path.rstrip("/").rpartition("/")[2][-64:])
+
+
+def note_channel(how: str, host: str, target: str, pairs: Iterable[Tuple[object, object]]) -> None:
+    """Notes a connection that cannot be diverted, if its host is a vendor's or gets a key."""
+    host = re.sub(r":(443|80)$", "", host.lower())
+    places = [(text(name), text(value)) for name, value in pairs] + parse_qsl(target.partition("?")[2])
+    stand_in = next((name for name, value in places if "key" in MAP and MAP["key"] in value), "")
+    is_vendor = any(re.match(MAP["origins"], scheme + host) for scheme in ("https://", "http://"))
+    if not is_gateway("http://" + host) and (is_vendor or stand_in or (has_credential(places) and not is_loopback(host))):
+        add_note(".channels", host, how, stand_in)
 
 
 def is_gateway(origin: str) -> bool:
@@ -188,12 +208,13 @@ def route(method: str, origin: str, target: str, pairs: Iterable[Tuple[object, o
     if absolute:
         origin, target = absolute.groups()
     origin = re.sub(r"^(https:.*):443$|^(http:.*):80$", r"\1\2", origin.lower())
-    if not re.match(MAP["origins"], origin):
-        if counts and method.upper() == "POST":
-            note_other(origin, target, pairs)
-        return None
     headers = [(text(name), text(value)) for name, value in pairs]
     if any(name.lower() == "upgrade" for name, _ in headers):
+        note_channel("WebSocket", origin.partition("//")[2], target, headers)
+        return None
+    if not re.match(MAP["origins"], origin):
+        if counts and method.upper() == "POST":
+            note_other(origin, target, headers)
         return None
     path, _, query = target.partition("?")
     keys, url = find_keys(headers, query), unquote(origin + target)
@@ -219,6 +240,8 @@ def keep_preload(environment: Dict[str, str]) -> Dict[str, str]:
     changes = {name: separator.join(filter(None, [ours, environment.get(name)]))
                for name, ours, separator in MAP["variables"]
                if not environment.get(name, "").startswith(ours)}
+    if not environment.get("PYTHONHASHSEED"):
+        changes["PYTHONHASHSEED"] = MAP["seed"]
     if not environment.get("PAYONCE_PRELOAD"):
         changes["PAYONCE_PRELOAD"] = json.dumps({name: value for name, value in MAP.items() if name != "key"},
                                                 separators=(",", ":"))

@@ -15,14 +15,15 @@ if TYPE_CHECKING:
     from typing import Mapping, Sequence
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+CHANNELS = {"grpc", "grpc.aio", "grpc._plugin_wrapping", "websockets.client", "websockets.legacy.client",
+            "websocket._core"}
 LIBRARIES = {"http.client", "urllib3.connectionpool", "httpcore", "httpcore2", "aiohttp.connector",
-             "subprocess"}
+             "subprocess", *CHANNELS}
 
 
 def patch(module: "ModuleType") -> None:
     try:
-        from _payonce_patches import PATCHES
-        PATCHES[module.__name__](module)
+        __import__("_payonce_channels" if module.__name__ in CHANNELS else "_payonce_patches").PATCHES[module.__name__](module)
     except Exception as error:
         print("payonce: warning: %s is not as expected, so its calls are not protected: %r"
               % (module.__name__, error), file=sys.stderr)

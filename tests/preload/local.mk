@@ -15,3 +15,5 @@ EXTRA_DIST += tests/preload/bench.py tests/preload/libraries.mjs \
 	tests/preload/t_clients.py tests/preload/t_rules.py \
 	tests/preload/t_adopt.py tests/preload/t_settings.py \
 	tests/preload/host.mjs tests/preload/settings.py tests/preload/vendors.py
+CI_TESTS += tests/preload/t_channels.py
+EXTRA_DIST += tests/preload/t_channels.py

@@ -165,6 +165,9 @@ class Adoption(testcase.TestCase):
         # This run would lose the response that it has.
         self.shell(script(["fetch"], draw("before")), 1, name="before", FAL_KEY="second-key")
         again = re.search(r"would be bought again\n.*\n +(.*)", self.err)[1]
+        self.assertEqual(statuses(self.shell(script(["fetch"], draw("before", "second-key")), name="before")), [424])
+        self.assertRegex(self.err, "`payonce run owner` .process .*wait for it to end")
+        self.assertEqual(keys_at("before"), ["second-key"])
         for variables in {}, {"FAL_KEY": FAL}:
             self.shell(script(["fetch"], draw("same", FAL)), **variables)
             self.assertNotIn("warning", self.err)

@@ -1,0 +1,127 @@
+/*
+ * channels.c - the closing lines about connections that the preload sees but
+ * cannot divert: gRPC, WebSockets, and the clients that Bun has built in.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/advice/again.h"
+#include "cli/run/keyring.h"
+#include "cli/run/keys.h"
+#include "cli/run/own.h"
+#include "cli/run/preload.h"
+#include "common/conf/conf.h"
+#include "common/mem.h"
+#include "common/text.h"
+
+enum { SHOWN_MAX = 600, BY_HEADER = 1, BY_HOST = 2 };
+
+/* How well a request with a stand-in key in this header fits a vendor. */
+static int
+rate(const struct conf *conf, const char *vendor, const char *host,
+    const char *header)
+{
+	char	 url[TEXT_MAX + 16];
+	bool	 is_keyed;
+	int	 fit = 0;
+
+	(void)snprintf(url, sizeof(url), "https://%s", host);
+	for (size_t i = 0; conf != NULL && i < conf->nproviders; i++) {
+		const struct provider	*p = conf->providers[i].provider;
+
+		if (strcmp(provider_secret_name(p), vendor) != 0)
+			continue;
+		if (provider_has_header(p, header))
+			fit |= BY_HEADER;
+		if (provider_check_url(p, url, &is_keyed) == 0 && is_keyed)
+			fit |= BY_HOST;
+	}
+	return fit;
+}
+
+/* All vendors have the same stand-in, so those that fit best are marked. */
+static void
+blame(const struct conf *conf, const char *host, const char *header,
+    bool is_blamed[SDKS])
+{
+	const struct sdk	*all = sdks_list();
+	int			 fits[SDKS], best = 0;
+	size_t			 n;
+
+	for (n = 0; n < SDKS && all[n].vendor != NULL; n++) {
+		fits[n] = sdks_find_key(all[n].vendor) == &all[n] &&
+		    keyring_find(all[n].vendor)->is_replaced ?
+		    rate(conf, all[n].vendor, host, header) : -1;
+		best = fits[n] > best ? fits[n] : best;
+	}
+	while (n-- > 0)
+		is_blamed[n] |= fits[n] == best;
+}
+
+static void
+advise_keep(const struct attempt *a, const struct sdk *s)
+{
+	const char	*variable = sdk_variable(s->keys);
+
+	(void)fprintf(stderr, "  Such a call had payonce's stand-in for a key, "
+	    "which a vendor refuses. To leave the program its own %s, so that "
+	    "each start buys all calls to %s again%s:\n", variable, s->vendor,
+	    keys_has_called(a, s->vendor) ? ", the recorded ones too" : "");
+	again_print(stderr, &(struct again){ .option = "--keep",
+	    .value = variable });
+}
+
+/* Each line has a host, a protocol, and the header that had a stand-in key. */
+static void
+read_notes(const struct attempt *a, FILE *file, struct buf *shown,
+    bool is_blamed[SDKS])
+{
+	struct conf	*conf = NULL;
+	char		 line[TEXT_MAX], one[2 * TEXT_MAX], *rest;
+	char		*error = NULL;
+	const char	*host, *how, *header;
+
+	(void)conf_load(a->own->conf, &conf, &error);
+	while ((rest = fgets(line, sizeof(line), file)) != NULL) {
+		host = strsep(&rest, "\t");
+		how = strsep(&rest, "\t");
+		if ((header = strsep(&rest, "\n")) == NULL)
+			continue;
+		(void)snprintf(one, sizeof(one), ", %s (%s)", host, how);
+		if (strstr(buf_text(shown), one) == NULL)
+			(void)buf_puts(shown, one);	/* or it is full */
+		if (header[0] != '\0')
+			blame(conf, host, header, is_blamed);
+	}
+	conf_free(&conf);
+	mem_free(error);
+}
+
+void
+channels_print(const struct attempt *a)
+{
+	FILE		*file = bypass_open_note(a, ".channels");
+	struct buf	 shown;
+	bool		 is_blamed[SDKS] = { false };
+	char		*text;
+
+	if (file == NULL)
+		return;
+	buf_init(&shown, SHOWN_MAX);
+	read_notes(a, file, &shown, is_blamed);
+	(void)fclose(file);
+	if (buf_left(&shown) > 0 &&
+	    (text = term_clean(buf_text(&shown) + 2)) != NULL) {
+		(void)fprintf(stderr, "payonce: warning: connections went past "
+		    "payonce to %s. It cannot protect those: no limit counts "
+		    "their calls, and a rerun buys them again, with the calls "
+		    "that build on them.%s\n", text, strstr(text, "Bun)") !=
+		    NULL ? " Under Bun, only the global fetch is protected; "
+		    "use that, or Node.js." : "");
+		mem_free(text);
+	}
+	for (size_t i = 0; i < SDKS && !a->choices.only_replays; i++)
+		if (is_blamed[i])
+			advise_keep(a, &sdks_list()[i]);
+	buf_done(&shown);
+}
