@@ -84,6 +84,7 @@ call_free(struct call *c)
 	mem_free(c->preloaded.response);
 	mem_free(c->preloaded.urls);
 	mem_free(c->run.former);
+	mem_free(c->run.last_seen);
 	mem_free(c->url);
 	mem_free(c->origin);
 	mem_free(c);
@@ -189,6 +190,7 @@ refuse(struct call *c, const char *state, const char *message)
 		{ "PO424", HTTP_PARKED, "not_recorded" },
 		{ "PO427", HTTP_PARKED, "stale_object" },
 		{ "PO426", HTTP_PARKED, "not_rebought" },
+		{ "PO428", 401, "foreign_key" },
 		{ "PO410", 410, "purged" },
 		{ "23505", 422, "idempotency_key_reuse" },
 		{ "54", 413, "too_large" },

@@ -356,7 +356,7 @@ events_put(struct buf *out, const char *url, struct jtext response)
 	int	 rc = PO_ENOENT;
 
 	if (has_ending(url, "/predictions") &&
-	    jtext_child(response, "urls").at != NULL)
+	    jtext_child(response, "status").at != NULL)
 		return put_prediction(out, response);
 	for (size_t i = 0; i < sizeof(apis) / sizeof(*apis); i++) {
 		if (!has_ending(url, apis[i].ending))

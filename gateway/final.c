@@ -113,8 +113,7 @@ final_allow_link(struct call *c, const PGresult *res, int row)
 	const char	*output = db_text(res, row, "output");
 
 	if (token != NULL && db_text(res, row, "age_s") != NULL &&
-	    output != NULL && output[0] == '{' &&
-	    strstr(output, "\"urls\":") != NULL)
+	    output != NULL && output[0] == '{')
 		(void)strlcpy(c->ended.token, token, sizeof(c->ended.token));
 }
 

@@ -36,6 +36,7 @@ struct walk {
 	const struct provider	*provider;	/* has labels and headers */
 	const char		*url;
 	bool			 is_batch;	/* has labels of its own */
+	bool			 counts_choices; /* see is_choice() */
 	bool			 is_in_label;
 	bool			 is_in_conversation;
 	size_t			 pending_len;
@@ -262,6 +263,19 @@ always_counts(const char *name)
 	    (len > 5 && strcasecmp(name + len - 5, "-beta") == 0);
 }
 
+/* A protected host has no provider file, so a header's name must tell. */
+static bool
+is_choice(const char *name)
+{
+	static const char *const words[] = { "voice", "model", "language",
+				    "format", "version" };
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++)
+		if (strcasestr(name, words[i]) != NULL)
+			return true;
+	return false;
+}
+
 static int
 compare_headers(const void *x, const void *y)
 {
@@ -287,8 +301,12 @@ add_headers(struct walk *w, const struct call *c)
 	n = 0;
 	TAILQ_FOREACH(h, all, next)
 		if (always_counts(h->key) || provider_counts_header(
-		    w->provider, h->key, h->value))
+		    w->provider, h->key, h->value) ||
+		    (w->counts_choices && is_choice(h->key)))
 			list[n++] = h;
+	/* The identity of release 0.8 must find only what that has recorded. */
+	if (w->counts_choices)
+		add_text(w, "choices");
 	qsort((void *)list, n, sizeof(void *), compare_headers);
 	for (size_t i = 0; i < n; i++) {
 		for (const char *at = list[i]->key; *at != '\0'; at++)
@@ -398,7 +416,18 @@ static struct walk
 walk_of(const struct call *c, const char *url)
 {
 	return (struct walk){ .provider = c->route.provider, .url = url,
-	    .is_batch = c->route.is_unlisted && unlisted_is_batch(url) };
+	    .is_batch = c->route.is_unlisted && unlisted_is_batch(url),
+	    .counts_choices = provider_is_protected(c->route.provider) };
+}
+
+/* A run's identity at a protected host, as release 0.8 computed it. */
+static int
+make_without_choices(const struct call *c, char ret[SHA256_TEXT])
+{
+	struct walk	 w = walk_of(c, c->route.bare);
+
+	w.counts_choices = false;
+	return make_identities(c, w, NULL, ret);
 }
 
 static void
@@ -464,8 +493,15 @@ static int
 make_aliases(struct call *c)
 {
 	const char	*former = c->run.former, *url = c->route.bare;
+	char		 old[SHA256_TEXT];
 	int		 rc = 0;
 
+	if (walk_of(c, url).counts_choices) {
+		put_alias(&c->run, c->run.identity);
+		if ((rc = make_without_choices(c, old)) == 0)
+			put_alias(&c->run, old);
+		return rc;
+	}
 	if (former == NULL && !walk_of(c, url).is_batch &&
 	    provider_version(c->route.provider, 0) == NULL)
 		return 0;
@@ -502,6 +538,10 @@ make_unsigned(struct call *c)
 	if ((rc = signed_url_strip(buf_text(&sent), body)) > 0)
 		rc = make_identities(c, walk_of(c, c->route.bare), NULL,
 		    c->run.unsigned_identity);
+	if (rc == 0 && c->run.unsigned_identity[0] != '\0' &&
+	    provider_is_protected(c->route.provider))
+		rc = make_without_choices(c, strchr(c->run.unsigned_identity,
+		    '\0'));
 	buf_done(body);
 	*body = sent;
 	return rc;

@@ -152,13 +152,15 @@ void
 stored_send_state(struct call *c, const PGresult *res, int row, const char *id)
 {
 	const bool	 is_first = c->route.url.what == SERVED_SUBMIT;
+	const char	*output = db_text(res, row, "output");
 	struct evbuffer	*out = evbuffer_new();
 	int		 status = 0;
 
 	if (out == NULL)
 		return;
 	/* A prediction is also the response to its order, and has more URLs. */
-	if (is_first && c->ended.token[0] != '\0')
+	if (is_first && c->ended.token[0] != '\0' && output != NULL &&
+	    strstr(output, "\"urls\":") != NULL)
 		status = final_put_poll(c, res, row, out);
 	if (status == 0)
 		status = final_put_state(c, res, row, id, out);

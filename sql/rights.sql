@@ -123,7 +123,8 @@ GRANT EXECUTE ON FUNCTION payonce.run_take, payonce.run_close, payonce.run_repor
 GRANT EXECUTE ON FUNCTION payonce.run_admit, payonce.run_settle,
     payonce.run_summary, payonce.run_rebuy, payonce.run_pass, payonce.run_refused,
     payonce.call_admit, payonce.call_admit_joint TO payonce_gateway;
-GRANT EXECUTE ON FUNCTION payonce.run_route, payonce.run_miss TO payonce_gateway;
+GRANT EXECUTE ON FUNCTION payonce.run_route, payonce.run_miss, payonce.run_recall
+    TO payonce_gateway;
 GRANT EXECUTE ON FUNCTION payonce.run_exempt, payonce.run_note_upload,
     payonce.run_file_of TO payonce_gateway;
 GRANT EXECUTE ON FUNCTION payonce.run_list_saved, payonce.run_set_estimate

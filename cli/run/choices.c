@@ -31,6 +31,20 @@ is_path(const char *text, size_t len)
 	return len > 1 && text[0] == '/' && strcspn(text, " ?#") >= len;
 }
 
+/* Commas separate several. */
+static bool
+is_tasks(const char *text)
+{
+	for (;; text++) {
+		text += strspn(text, "0");
+		if (strspn(text, "0123456789") == 0)
+			return false;
+		text += strspn(text, "0123456789");
+		if (*text != ',')
+			return *text == '\0';
+	}
+}
+
 static int
 check_lists(const struct cli *cli, const struct choices *c)
 {
@@ -38,8 +52,7 @@ check_lists(const struct cli *cli, const struct choices *c)
 	int64_t		 id;
 
 	for (size_t i = 0; c->redo[i] != NULL; i++)
-		if (strcmp(c->redo[i], "last") != 0 && (c->redo[i][0] == '+' ||
-		    num_parse_i64(c->redo[i], 1, INT64_MAX, &id) != 0))
+		if (strcmp(c->redo[i], "last") != 0 && !is_tasks(c->redo[i]))
 			return cli_usage(cli, "--redo takes a task's number, "
 			    "or last");
 	if (c->park != NULL && (c->park[0] == '+' ||

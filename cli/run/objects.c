@@ -5,6 +5,8 @@
 #include "cli/advice/again.h"
 #include "cli/run/run.h"
 
+enum { REDO_MAX = 2000 };
+
 static void
 print_bill(struct jtext bill)
 {
@@ -29,7 +31,8 @@ print_bill(struct jtext bill)
 static bool
 print_missing(const struct attempt *a, bool has_failed)
 {
-	char	 object[TEXT_MAX], path[TEXT_MAX], task[24];
+	const long long	 later = report_count(a, "missing/later");
+	char		 object[TEXT_MAX], path[TEXT_MAX], task[24];
 
 	(void)text_of(report_member(a, "missing/object"), "", object);
 	(void)text_of(report_member(a, "missing/path"), "", path);
@@ -46,11 +49,13 @@ print_missing(const struct attempt *a, bool has_failed)
 		again_print(stderr, &(struct again){ .option = NULL });
 		return true;
 	}
+	if (!has_failed && !is_true(report_member(a, "missing/is_for_call")))
+		return false;
 	if (object[0] != '\0')
 		(void)fprintf(stderr, "payonce: the program needs %s, which "
 		    "this run has made, but it was deleted or has expired.\n",
 		    object);
-	else if (path[0] != '\0' && has_failed)
+	else if (path[0] != '\0')
 		(void)fprintf(stderr, "payonce: the provider does not have %s. "
 		    "If task %s has made it, it was deleted or has expired.\n",
 		    path, task);
@@ -61,10 +66,15 @@ print_missing(const struct attempt *a, bool has_failed)
 		again_print(stderr, &(struct again){ .option = NULL });
 		return true;
 	}
-	(void)fputs("  To make it anew, which buys ", stderr);
+	if (later > 0)
+		(void)fprintf(stderr, "  Uploads that it has not reached may "
+		    "be gone too. If it has no new call for those, leave out "
+		    "the last %lld of the tasks below.\n", later);
+	(void)fprintf(stderr, "  To make %s anew, which buys ",
+	    report_count(a, "missing/tasks/1") > 0 ? "them" : "it");
 	print_bill(report_member(a, "missing"));
 	(void)fputs(" again, and the calls that build on that:\n", stderr);
-	closing_print_again("--redo", task);
+	objects_print_redo(report_member(a, "missing/tasks"));
 	return true;
 }
 
@@ -75,12 +85,11 @@ objects_print_redo(struct jtext tasks)
 	struct jtext		 task;
 	struct buf		 options;
 
-	buf_init(&options, (size_t)32 * REPEATS_MAX);
+	buf_init(&options, (size_t)32 * REDO_MAX);
 	jtext_iter_init(&it, tasks);
-	for (int n = 0; n < REPEATS_MAX && jtext_iter_next(&it, NULL, &task);
-	    n++)
-		(void)buf_printf(&options, "%s--redo %lld", n > 0 ? " " : "",
-		    count_of(task));
+	for (int n = 0; n < REDO_MAX && jtext_iter_next(&it, NULL, &task); n++)
+		(void)buf_printf(&options, "%s%lld", n == 0 ? "--redo " :
+		    n < REPEATS_MAX ? " --redo " : ",", count_of(task));
 	again_print(stderr, &(struct again){ .option = buf_text(&options),
 	    .dropped = "--replay-only" });
 	buf_done(&options);

@@ -71,6 +71,9 @@ static const struct refusal {
 	    "its key from the environment. If it has its own, give `payonce "
 	    "run` that key, for example with --env-file FILE", NULL,
 	    THEN_CHANGE, NULL },
+	{ "foreign_key", "for which it has only another command's key", NULL,
+	    "Export your key for that vendor. If it is a different one, wait "
+	    "for the other command to end", NULL, THEN_REPEAT, NULL },
 	{ "no_credential", "without a credential, from a child process", NULL,
 	    "Let that process inherit the variable PAYONCE_PRELOAD", NULL,
 	    THEN_CHANGE, NULL },

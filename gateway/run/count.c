@@ -58,6 +58,15 @@ count_collected(struct call *c, const char *response)
 	    &c->route.url, response);
 }
 
+void
+count_seen(struct call *c, const char *response)
+{
+	const struct served_url	 url = { .id = c->route.bare,
+				    .id_len = strlen(c->route.bare) };
+
+	add_entry(c->gateway, &c->run, c->client, "seen", "", &url, response);
+}
+
 const char *
 count_account(const struct gateway *g, const char *url)
 {

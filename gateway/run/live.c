@@ -1,8 +1,9 @@
 /*
  * live.c - what a run learns from the responses to its relayed requests.
  *
- * A rerun gets the ids of objects that may be gone by now.  A request that
- * misses one is counted for the closing lines.  A DELETE that misses one has
+ * A rerun gets the ids of objects that may be gone by now.  A GET that misses
+ * one gets the status that the run last saw (calls/run_status.sql), or else is
+ * counted for the closing lines.  A DELETE that misses one has
  * what it wanted, and succeeds as it did the first time.  And --no-replay has
  * to know which jobs the program has polled to their end, and the closing lines
  * which of them have failed.
@@ -37,6 +38,29 @@ send_deleted(struct call *c)
 		evbuffer_free(out);
 }
 
+static void	note_unlisted(struct call *, const struct answer *);
+
+static void
+send_last_seen(struct call *c)
+{
+	const struct answer	 a = { .status = 200, .body = c->run.last_seen,
+				    .body_len = strlen(c->run.last_seen),
+				    .headers = (const char *[]){ NULL } };
+	struct evbuffer		*out = evbuffer_new();
+
+	count_request(c->gateway, &c->run, c->client, "recalled",
+	    c->route.bare);
+	note_unlisted(c, &a);
+	if (out == NULL || (!(urls_may_change(c) &&
+	    urls_redirect(c, a.body, a.body_len, out)) &&
+	    evbuffer_add(out, a.body, a.body_len) != 0))
+		caller_fail(&c->caller, 503, "overloaded", "Retry.");
+	else
+		caller_send_json(&c->caller, 200, out);
+	if (out != NULL)
+		evbuffer_free(out);
+}
+
 /* Google does not tell a missing file from a forbidden one. */
 bool
 live_intercept(struct call *c)
@@ -51,7 +75,10 @@ live_intercept(struct call *c)
 	c->run.is_examined = true;
 	if (info.status != 403 && info.status != 404 && info.status != 410)
 		return false;
-	if (evhttp_request_get_command(c->caller.request) != EVHTTP_REQ_DELETE)
+	if (c->run.last_seen != NULL)
+		send_last_seen(c);
+	else if (evhttp_request_get_command(c->caller.request) !=
+	    EVHTTP_REQ_DELETE)
 		count_request(c->gateway, &c->run, c->client, "missing",
 		    c->route.bare);
 	else if (c->run.owns_object && (info.status != 403 ||
@@ -66,6 +93,8 @@ live_withhold(struct call *c)
 	if (c->run.owns_object &&
 	    evhttp_request_get_command(c->caller.request) == EVHTTP_REQ_DELETE)
 		send_deleted(c);
+	else if (c->run.last_seen != NULL)
+		send_last_seen(c);
 	else if (!storage_pretend(c) && !resumable_pretend(c) &&
 	    !protected_pretend(c))
 		caller_fail(&c->caller, HTTP_PARKED, "not_relayed", "The "
@@ -155,6 +184,29 @@ note_unlisted(struct call *c, const struct answer *a)
 		    UNLISTED_FAILED ? "failed" : "failed_free", c->route.bare);
 }
 
+/*
+ * The text is kept as it came, since the program's next call may quote it.  A
+ * path at which a POST would not be stored may return credentials.
+ */
+static void
+note_object(struct call *c, const struct answer *a)
+{
+	struct buf	 clean;
+
+	buf_init(&clean, KEPT_MAX);
+	if (c->run.is_about_object && a->status == 200 &&
+	    a->body_len <= KEPT_MAX && strlen(a->body) == a->body_len &&
+	    text_valid_len(a->body, a->body_len) == a->body_len &&
+	    jtext_clean(a->body, a->body_len, &clean) == 0 &&
+	    unlisted_classify(c->route.provider, "POST", c->route.bare) !=
+	    UNLISTED_LIVE)
+		count_seen(c, a->body);
+	c->run.is_about_object = false;
+	buf_done(&clean);
+	if (c->run.owns_object)
+		note_unlisted(c, a);
+}
+
 void
 live_note_poll(struct call *c)
 {
@@ -165,8 +217,8 @@ live_note_poll(struct call *c)
 	struct answer		 a = { .headers = (const char *[]){ NULL } };
 	char			*body = NULL;
 
-	if (c->run.name[0] == '\0' || (!is_listed && !c->run.owns_object) ||
-	    !caller_is_open(&c->caller) ||
+	if (c->run.name[0] == '\0' || (!is_listed && !c->run.owns_object &&
+	    !c->run.is_about_object) || !caller_is_open(&c->caller) ||
 	    !recording_read(c->replay.fd, &info) ||
 	    info.state != RECORDING_COMPLETE)
 		return;
@@ -181,6 +233,6 @@ live_note_poll(struct call *c)
 	if ((a.body = body = mem_alloc(a.body_len + 1)) != NULL &&
 	    pread(c->replay.fd, body, a.body_len, info.body_at) ==
 	    (ssize_t)a.body_len)
-		(is_listed ? note_listed : note_unlisted)(c, &a);
+		(is_listed ? note_listed : note_object)(c, &a);
 	mem_free(body);
 }

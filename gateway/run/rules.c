@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/err.h"
+#include "common/mem.h"
 #include "gateway/call.h"
 #include "gateway/pipeline.h"
 #include "provider/forward.h"
@@ -122,9 +123,17 @@ static void
 begin_free(struct call *c, const PGresult *res)
 {
 	const char	*digest = db_text(res, 0, "digest");
+	const char	*last_seen = db_text(res, 0, "last_seen");
 
 	c->run.owns_object = db_text(res, 0, "is_gone") != NULL;
 	c->run.is_object_gone = db_bool(res, 0, "is_gone");
+	c->run.is_about_object = db_bool(res, 0, "is_about_object");
+	if (last_seen != NULL && c->run.last_seen == NULL)
+		c->run.last_seen = mem_strdup(last_seen);
+	if (c->run.owns_object &&
+	    evhttp_request_get_command(c->caller.request) == EVHTTP_REQ_DELETE)
+		count_request(c->gateway, &c->run, c->client, "deleted",
+		    c->route.bare);
 	if ((c->run.has_parts = digest != NULL))
 		(void)strlcpy(c->order.digest, digest, sizeof(c->order.digest));
 	free_begin(c);
@@ -166,10 +175,15 @@ rules_admit(struct call *c)
 		ended_note_delete(c);
 	call_send(c, "SELECT * FROM payonce.run_route($1, $2, $3, ARRAY["
 	    "split_part($4, '?', 1), split_part($5, '?', 1), "
-	    "split_part($6, '?', 1)], $7, $8, $9)", 9,
+	    "split_part($6, '?', 1)], $7, $8, $9, $11) LEFT JOIN "
+	    "payonce.run_recall($1, $2, $3, $10, $4) ON true", 11,
 	    (const char *[]){ c->client, c->run.name, c->run.attempt,
 	    c->route.bare, below, c->run.former,
 	    c->route.is_unlisted || c->run.former != NULL ? "t" : "f",
 	    resumable_put_part(c, part) ? part : NULL,
-	    c->type == CALL_PAID ? "f" : "t" }, NULL, on_rules);
+	    c->type == CALL_PAID ? "f" : "t",
+	    c->route.url.what == SERVED_FREE ?
+	    gateway_method(c->caller.request) : NULL,
+	    c->route.is_prefixed ? c->route.kind->prefix : NULL }, NULL,
+	    on_rules);
 }

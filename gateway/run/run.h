@@ -25,8 +25,8 @@ struct run_call {
 	char		 attempt[RUN_NAME_MAX + 1];
 	char		 print[SHA256_TEXT];	/* these two: identity.c */
 	char		 identity[SHA256_TEXT];
-	/* The identity without the signatures of URLs; "" if it has none. */
-	char		 unsigned_identity[SHA256_TEXT];
+	/* Without the signatures of URLs, or ""; p_unsigned of run_admit(). */
+	char		 unsigned_identity[2 * SHA256_TEXT];
 	/* If it has several, all its identities in order of precedence. */
 	char		 aliases[RUN_ALIASES * (SHA256_TEXT + 1) + 1];
 	char		*former;	/* from former_url() */
@@ -47,6 +47,8 @@ struct run_call {
 	bool		 lacks_price;	/* which a budget requires */
 	bool		 has_parts;	/* order.digest covers them all */
 	bool		 owns_object;	/* the run made what the URL names */
+	bool		 is_about_object; /* or what it names a part of */
+	char		*last_seen;	/* the response to this GET, or NULL */
 	bool		 is_object_gone; /* it was deleted, or has expired */
 	bool		 is_examined;	/* by live_intercept() */
 };
@@ -74,6 +76,8 @@ void	count_request(struct gateway *, const struct run_call *,
 	    const char *client, const char *code, const char *path);
 /* The call has got its job's end; response is to be kept, or NULL. */
 void	count_collected(struct call *, const char *response);
+/* The call has got this status of one of the run's objects. */
+void	count_seen(struct call *, const char *response);
 /* The prefix of the account that a URL (or NULL) names, or "". */
 const char	*count_account(const struct gateway *, const char *url);
 /* Counts the call, once, if its caller got an error of ours. */

@@ -247,6 +247,9 @@ BEGIN
 		UPDATE payonce.run_upload u
 		   SET response = r.response, content_at = NULL WHERE u.key = r.key;
 	END LOOP;
+	IF FOUND THEN
+		DELETE FROM payonce.run_status s WHERE s.job_id = p_job;
+	END IF;
 END $$;
 
 -- An upload that has expired is replaced by a new one, which has content again.
@@ -327,6 +330,9 @@ BEGIN
 	 WHERE c.task_id = ANY (v_ids) AND c.request IS NOT NULL;
 	DELETE FROM payonce.call_body b WHERE b.task_id = ANY (v_ids);
 	DELETE FROM payonce.call_result r WHERE r.task_id = ANY (v_ids);
+	-- The status of a conversation or a batch may quote any of the run's calls.
+	DELETE FROM payonce.run_status s WHERE s.job_id = ANY (ARRAY(
+		SELECT t.job_id FROM payonce.generation_task t WHERE t.id = ANY (v_ids)));
 	UPDATE payonce.batch_task b SET name = 'purged-' || b.task_id,
 	       name_digest = coalesce(b.name_digest,
 		payonce.name_digest(b.job_id, nullif(b.name, 'purged-' || b.task_id))),
@@ -383,6 +389,7 @@ BEGIN
 	END IF;
 	RETURN QUERY SELECT * FROM payonce.purge_content(v_ids, store, dry_run);
 	IF v_is_run AND NOT dry_run THEN
+		DELETE FROM payonce.run_status s WHERE s.job_id = job;
 		UPDATE payonce.generation_task t SET dedupe_key = NULL
 		 WHERE t.id = ANY (v_ids) AND t.dedupe_key LIKE 'payonce-run %';
 		DELETE FROM payonce.job j WHERE j.id = job;

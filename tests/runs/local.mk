@@ -40,3 +40,7 @@ CI_TESTS += tests/runs/t_steps.py
 EXTRA_DIST += tests/runs/t_steps.py
 FULL_TESTS += tests/runs/t_long_recording.py
 EXTRA_DIST += tests/runs/t_long_recording.py
+CI_TESTS += tests/runs/t_recalled.py
+FULL_TESTS += tests/runs/t_queued.py tests/runs/t_unchanged.py
+EXTRA_DIST += tests/runs/t_queued.py tests/runs/t_recalled.py \
+	tests/runs/t_unchanged.py

@@ -68,6 +68,8 @@ class Command(TestCase):
             self.assertRegex(variables[name], f"^{variables['PAYONCE_RUN_URL']}/")
         self.assertIn("different key", rig.finish(site.run(
             "other", "true", keys=(), OPENAI_API_KEY="another"))[1])
+        borrow = 'curl -sw "%{http_code}" -o /dev/null -H "Authorization: Bearer $PAYONCE_KEY" $PAYONCE_RUN_URL/openai/v1/'
+        self.assertEqual(rig.finish(site.run("other", "sh", "-c", f"{borrow}files; {borrow}responses -d {{}}", keys=()))[0], "401401")
         rig.finish(holder)
 
     def test_the_configured_gateway(self):

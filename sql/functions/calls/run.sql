@@ -378,7 +378,8 @@ END $$;
 -- to make the request.  p_key, the caller's own, decides only if it is known,
 -- because some SDKs invent one for each request.  p_words: as in call_admit().
 -- p_aliases: see gateway/identity.c.  p_path is that of an unlisted request.
--- p_unsigned: its identity without signatures, if it has any (signed_url.sql).
+-- p_unsigned: its identity without signatures, if it has any (signed_url.sql).  That
+-- of release 0.8 follows it, if they differ.
 -- Errors are returned, as by call_admit().
 CREATE OR REPLACE FUNCTION payonce.run_admit(p_gateway int, p_host text,
     p_client text, p_name text, p_attempt text, p_fingerprint text,
@@ -404,18 +405,23 @@ DECLARE
 	v_n	int;
 	v_is_retry boolean;
 	v_salt	text;
+	v_former text;
 BEGIN
 	PERFORM payonce.await_restore(true);
 	v_job := payonce.run_job(v_run);
 	a := payonce.run_living_attempt(v_job, p_attempt);
+	PERFORM payonce.run_need_account(a, p_account);
 	v_salt := coalesce(payonce.run_locate(v_job, p_account, p_address, a.new_address), '');
 	v_print := payonce.run_print(v_job, v_run, v_old, coalesce(CASE WHEN p_aliases[2] <> ''
 	    THEN payonce.run_known_identity(v_job, v_run, p_aliases, p_account, v_salt) END,
 	    p_identity), p_account, v_salt);
-	p_unsigned := encode(sha256(convert_to(nullif(p_unsigned, '') || p_account || ' ' || v_salt,
-	    'UTF8')), 'hex');
+	v_former := encode(sha256(convert_to(nullif(substr(p_unsigned, 65), '') || p_account || ' '
+	    || v_salt, 'UTF8')), 'hex');
+	p_unsigned := encode(sha256(convert_to(nullif(left(p_unsigned, 64), '') || p_account || ' '
+	    || v_salt, 'UTF8')), 'hex');
 	IF a.ignores_signatures AND p_unsigned IS NOT NULL THEN
-		v_print := coalesce(payonce.run_signed_print(a, v_run, v_print, p_unsigned), v_print);
+		v_print := coalesce(payonce.run_signed_print(a, v_run, v_print, p_unsigned),
+		    payonce.run_signed_print(a, v_run, v_print, v_former), v_print);
 	END IF;
 	IF NOT pg_try_advisory_xact_lock('payonce.run_call'::regclass::oid::int,
 	    hashtext(v_run || v_print)) OR NOT pg_try_advisory_xact_lock(

@@ -20,6 +20,19 @@ BEGIN
 	RETURN a;
 END $$;
 
+-- Refuses a request that would go out with another command's key.
+CREATE OR REPLACE FUNCTION payonce.run_need_account(a payonce.run_attempt, p_account text)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF p_account IS NOT NULL AND p_account <> ALL (a.accounts) THEN
+		RAISE 'payonce has only another command''s key for %, so nothing was sent. Export '
+		    'your own for `payonce run`; if the two differ, wait for that command to end.',
+		    p_account USING ERRCODE = 'PO428';
+	END IF;
+END $$;
+
 -- Whether a `payonce run` is using this job.  If it were deleted, the program would
 -- continue without its limit and options.  An attempt whose end was never reported, as
 -- after a power cut, counts for a week.
@@ -289,6 +302,8 @@ BEGIN
 	    ON CONFLICT DO NOTHING;
 	UPDATE payonce.run_attempt a
 	   SET new_address = coalesce(o->>'new_address', a.new_address),
+	       accounts = CASE WHEN o ? 'kinds' THEN ARRAY(SELECT unnest(a.accounts)
+		    UNION SELECT jsonb_object_keys(p_addresses)) ELSE a.accounts END,
 	       is_open = a.is_open OR o ? 'begin',
 	       serves_all = a.serves_all OR o ? 'paths',
 	       ignores_signatures = a.ignores_signatures IS TRUE OR o ? 'signatures',
@@ -407,6 +422,7 @@ END $$;
 -- Counts refused requests: [{client, name, attempt, code, path}, ...].  One whose
 -- key was refused has no client, and counts only for an attempt that has a row.
 -- The code 'collected' is for run_collected(), and has the task in place of a path.
+-- 'seen' is for run_keep_status(), and has the URL as its request_id.
 CREATE OR REPLACE FUNCTION payonce.run_refused(p_requests json) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -416,8 +432,11 @@ BEGIN
 	   FROM json_to_recordset(p_requests) AS r(code text, path text)
 	  WHERE r.code = 'collected';
 	PERFORM payonce.call_keep_response(r.path::bigint, r.request_id, r.response)
-	   FROM json_to_recordset(p_requests) AS r(path text, request_id text, response text)
-	  WHERE r.response IS NOT NULL;
+	   FROM json_to_recordset(p_requests) AS r(code text, path text, request_id text, response text)
+	  WHERE r.code = 'collected' AND r.response IS NOT NULL;
+	PERFORM payonce.run_keep_status(r.client, r.name, r.request_id, r.response)
+	   FROM json_to_recordset(p_requests) AS r(client text, name text, code text,
+		request_id text, response text) WHERE r.code = 'seen';
 	PERFORM payonce.run_note_failure(r.client, r.name, r.attempt, r.path, r.code = 'failed_free')
 	   FROM json_to_recordset(p_requests) AS r(client text, name text, attempt text,
 		code text, path text) WHERE r.code IN ('failed', 'failed_free');
@@ -432,7 +451,7 @@ BEGIN
 		    ELSE (SELECT k.id FROM payonce.job k WHERE k.dedupe_key
 			= payonce.run_job_key(r.client, r.name)) END
 		  FOR KEY SHARE SKIP LOCKED) u(job_id)
-	 WHERE r.code NOT IN ('collected', 'failed', 'failed_free')
+	 WHERE r.code NOT IN ('collected', 'seen', 'failed', 'failed_free')
 	 GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4
 	    ON CONFLICT (job_id, attempt, code, path)
 	    DO UPDATE SET calls = f.calls + excluded.calls;

@@ -117,7 +117,7 @@ $$;
 -- was_recorded says that the run has unlisted calls there.  Errors are returned, as by call_admit().
 CREATE OR REPLACE FUNCTION payonce.run_route(p_client text, p_name text, p_attempt text,
     p_paths text[], p_is_unlisted boolean, p_part jsonb, p_is_free boolean DEFAULT false,
-    OUT serves_all boolean, OUT was_recorded boolean,
+    p_account text DEFAULT NULL, OUT serves_all boolean, OUT was_recorded boolean,
     OUT only_replays boolean, OUT is_passed boolean, OUT price numeric, OUT has_budget boolean,
     OUT is_gone boolean, OUT digest text, OUT state text, OUT message text)
 LANGUAGE plpgsql SECURITY DEFINER
@@ -129,6 +129,7 @@ DECLARE
 BEGIN
 	SELECT u.* INTO a FROM payonce.job j JOIN payonce.run_attempt u ON u.job_id = j.id
 	 WHERE j.dedupe_key = payonce.run_job_key(p_client, p_name) AND u.attempt = p_attempt;
+	PERFORM payonce.run_need_account(a, p_account);
 	serves_all := a.serves_all;
 	only_replays := a.replay = 'only';
 	IF p_is_unlisted THEN
@@ -142,6 +143,11 @@ BEGIN
 	END IF;
 	IF serves_all THEN
 		is_gone := payonce.run_object_is_gone(a.job_id, split_part(p_paths[1], '/', -1));
+		IF NOT is_gone THEN
+			is_gone := EXISTS (SELECT FROM payonce.run_refusal f
+			    WHERE (f.job_id, f.attempt, f.code, f.path)
+				= (a.job_id, p_attempt, 'recalled', p_paths[1]));
+		END IF;
 		digest := payonce.run_add_part(a.job_id, p_part);
 		IF p_is_free AND p_paths[3] IS NOT NULL THEN
 			was_recorded := EXISTS (SELECT FROM payonce.generation_task t
@@ -185,42 +191,63 @@ BEGIN
 	      FROM payonce.generation_task t WHERE t.id = ANY (p_tasks));
 END $$;
 
--- The first object of its run that an attempt has needed and the vendor no longer
--- has, or NULL.  A relayed request has missed it, or a paid one that names it was
--- refused.  The uploads among them count as expired from now on.
-CREATE OR REPLACE FUNCTION payonce.run_find_missing(p_job bigint, p_attempt text, p_keys text[])
-RETURNS text LANGUAGE plpgsql SECURITY DEFINER
+-- The objects of its run that an attempt has needed and the vendor no longer has.  A relayed
+-- request has missed one, or a paid one that names it was refused (is_for_call).
+CREATE OR REPLACE FUNCTION payonce.run_missed_objects(p_job bigint, p_attempt text)
+RETURNS TABLE (object text, is_for_call boolean) LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
-DECLARE
-	v_objects text[] := ARRAY(
-	    SELECT o.id FROM payonce.run_refusal f, LATERAL (
-		    SELECT s.id FROM regexp_split_to_table(f.path, '[/:]')
-			WITH ORDINALITY s(id, n)
-		     WHERE payonce.run_object_is_gone(p_job, s.id) IS NOT NULL
-		     ORDER BY s.n DESC LIMIT 1) o
-	     WHERE f.job_id = p_job AND f.attempt = p_attempt AND f.code = 'missing'
-	    UNION ALL
-	    SELECT m.object FROM payonce.run_mention m
+BEGIN
+	RETURN QUERY
+	    SELECT o[cardinality(o)] COLLATE "default", false
+	      FROM payonce.run_refusal f, payonce.run_objects_in(p_job, f.path) o
+	     WHERE f.job_id = p_job AND f.attempt = p_attempt AND f.code = 'missing' AND o <> '{}'
+	    UNION
+	    SELECT m.object, true FROM payonce.run_mention m
 	      JOIN payonce.run_call c ON (c.job_id, c.print, c.n, c.attempt) = (p_job,
 		payonce.run_print_of(m.key), payonce.run_n_of(m.key), p_attempt)
 	      JOIN payonce.generation_task t ON t.id = c.task_id
 	     WHERE m.job_id = p_job AND t.status = 'FAILED'
 	       AND t.result->>'http_status' IN ('400', '403', '404', '410')
 	       AND (payonce.run_object_is_gone(p_job, m.object)
+		OR EXISTS (SELECT FROM payonce.run_refusal f
+		    WHERE (f.job_id, f.attempt, f.code) = (p_job, p_attempt, 'recalled')
+		      AND split_part(f.path, '/', -1) = m.object)
 		OR (t.result->>'http_status' = '404'
 		    AND payonce.failed_cause(t) <> 'model')
 		OR t.result::text ~* 'not (be )?found|not exist|no such|not find|expired'
-		AND strpos(t.result::text, m.object) > 0));
-BEGIN
-	UPDATE payonce.run_upload u SET expires_at = now()
-	 WHERE u.job_id = p_job AND u.object = ANY (v_objects) AND u.expires_at > now()
-	   AND NOT payonce.run_has_other_key(p_job, u.object, NULL, p_keys);
-	RETURN v_objects[1];
+		AND strpos(t.result::text, m.object) > 0);
 END $$;
 
--- For the report: {object, task, calls, unpriced, cost}, or NULL.  --redo of that task
--- replaces the object, and buys so many calls again; without a task a rerun does.
+-- The uploads among these objects count as expired from now on.  A program stops at the first
+-- that it misses, so the same holds for those of their vendor that it has not reached, which are
+-- returned.  That buys nothing, since an expired upload is replayed while a call names it.
+CREATE OR REPLACE FUNCTION payonce.run_expire_uploads(p_job bigint, p_attempt text,
+    p_objects text[], p_keys text[]) RETURNS text[]
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_later	text[];
+BEGIN
+	WITH upload AS MATERIALIZED (SELECT u.object, u.expires_at <= now() AS is_gone, o.kind
+		  FROM payonce.run_upload u JOIN payonce.call_object o ON o.id = u.object
+		 WHERE u.job_id = p_job AND p_objects <> '{}')
+	SELECT array_agg(l.object) INTO v_later FROM upload l
+	 WHERE l.object <> ALL (p_objects) AND EXISTS (SELECT FROM upload m
+		WHERE m.object = ANY (p_objects) AND m.kind = l.kind AND (l.is_gone
+		   OR (NOT m.is_gone AND NOT payonce.run_has_other_key(p_job, m.object, NULL, p_keys))))
+	   AND NOT EXISTS (SELECT FROM payonce.run_namers(p_job, l.object) n
+		WHERE payonce.run_has_asked(p_job, p_attempt, n.dedupe_key));
+	UPDATE payonce.run_upload u SET expires_at = now()
+	 WHERE u.job_id = p_job AND u.object = ANY (p_objects || v_later) AND u.expires_at > now()
+	   AND NOT payonce.run_has_other_key(p_job, u.object, NULL, p_keys);
+	RETURN v_later;
+END $$;
+
+-- For the report: {object, is_for_call, task, tasks, later, calls, unpriced, cost}, or NULL.
+-- --redo of the task replaces the object; without a task a rerun does.  That of all the tasks
+-- also replaces the other missed objects and the later uploads, and buys so many calls again.
 -- Nothing says which call has made a file such as a batch's output.  So if a request
 -- has missed only that, its path is given with the last replayed call that may be paid.
 CREATE OR REPLACE FUNCTION payonce.run_missing(p_job bigint, p_attempt text, p_keys text[])
@@ -228,10 +255,23 @@ RETURNS jsonb LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	v_object text := payonce.run_find_missing(p_job, p_attempt, p_keys);
-	v_maker	bigint := payonce.run_maker(p_job, v_object);
+	v_objects text[];
+	v_later	text[];
+	v_object text;
+	v_is_for_call boolean;
+	v_maker	bigint;
 	v_path	text;
 BEGIN
+	SELECT array_agg(m.object ORDER BY NOT m.is_for_call, m.object), bool_or(m.is_for_call)
+	  INTO v_objects, v_is_for_call FROM payonce.run_missed_objects(p_job, p_attempt) m;
+	v_later := payonce.run_expire_uploads(p_job, p_attempt, v_objects, p_keys);
+	v_object := v_objects[1];
+	v_maker := payonce.run_maker(p_job, v_object);
+	-- An upload that no call names is replaced at no cost, and says nothing of new calls.
+	IF NOT v_is_for_call OR NOT EXISTS (SELECT FROM unnest(v_objects) o,
+	    payonce.run_namers(p_job, o)) THEN
+		v_later := NULL;
+	END IF;
 	IF v_object IS NULL THEN
 		SELECT min(f.path) INTO v_path FROM payonce.run_refusal f
 		 WHERE f.job_id = p_job AND f.attempt = p_attempt AND f.code = 'missing';
@@ -245,11 +285,18 @@ BEGIN
 			RETURN NULL;
 		END IF;
 	END IF;
-	RETURN (SELECT jsonb_build_object('object', v_object, 'path', v_path,
-		'task', coalesce(v_maker, min(t.id) FILTER (WHERE t.finished_at IS NOT NULL)),
+	RETURN (WITH needed AS (SELECT o.n, o.id, coalesce(payonce.run_maker(p_job, o.id),
+		    (SELECT min(t.id) FROM payonce.run_namers(p_job, o.id) t
+		      WHERE t.finished_at IS NOT NULL)) AS task
+		  FROM unnest(v_objects || v_later) WITH ORDINALITY o(id, n)
+		UNION ALL SELECT 0, NULL, v_maker),
+	    redone AS (SELECT d.task, min(d.n) AS n FROM needed d WHERE d.task IS NOT NULL GROUP BY 1)
+	    SELECT jsonb_build_object('object', v_object, 'path', v_path, 'is_for_call', v_is_for_call,
+		'task', (array_agg(r.task ORDER BY r.n))[1], 'tasks', array_agg(r.task ORDER BY r.n),
+		'later', count(*) FILTER (WHERE r.n > cardinality(v_objects)),
 		'has_other_key', payonce.run_object_is_gone(p_job, v_object) IS NOT TRUE
 		    AND payonce.run_has_other_key(p_job, v_object, v_maker, p_keys))
-		|| payonce.run_redo_bill(array_agg(t.id))
-	      FROM payonce.generation_task t WHERE t.id = ANY (v_maker || ARRAY(
-		SELECT n.id FROM payonce.run_namers(p_job, v_object) n)));
+		|| payonce.run_redo_bill(array_agg(r.task) || ARRAY(
+		    SELECT t.id FROM needed d, payonce.run_namers(p_job, d.id) t))
+	      FROM redone r);
 END $$;

@@ -121,7 +121,8 @@ EXCEPTION WHEN OTHERS THEN
 END $$;
 
 -- The files that the run's results have at a URL.  It indexes them for run_file_of(),
--- each under the digests of its URL and of its bytes.
+-- each under the digests of its URL and of its bytes.  The stream of a job that has ended
+-- has no path, and in place of a digest the query of gateway/streamlink.c.
 CREATE OR REPLACE FUNCTION payonce.run_list_saved(p_job bigint)
 RETURNS TABLE (digest text, url text, path text) LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -142,6 +143,11 @@ BEGIN
 		    ON CONFLICT ON CONSTRAINT run_file_pkey DO UPDATE SET task_id = excluded.task_id
 		 WHERE r.task_id IS DISTINCT FROM excluded.task_id)
 	SELECT encode(payonce.url_digest(s.address), 'hex'), s.address, s.file FROM saved s;
+	RETURN QUERY SELECT format('stream?payonce-stream=%s.%s', t.id, c.token), u, NULL
+	  FROM payonce.generation_task t JOIN payonce.call c ON c.task_id = t.id,
+	       jsonb_extract_path_text(t.result, 'output', 'urls', 'stream') u
+	 WHERE t.job_id = p_job AND t.finished_at IS NOT NULL AND u ~ '^https?://[^\n\r]+$'
+	   AND NOT payonce.is_unlisted(t.provider);
 END $$;
 
 -- The task whose file is at an indexed URL now.  A server may have reused that URL for a

@@ -398,7 +398,7 @@ BEGIN
 		WHERE f.address IS NOT NULL),
 	    'refused', (SELECT coalesce(sum(f.calls), 0) FROM payonce.run_refusal f
 		WHERE f.job_id = v_job AND f.attempt = p_attempt
-		  AND f.code NOT IN ('passed', 'missing', 'without_preload')),
+		  AND f.code NOT IN ('passed', 'missing', 'recalled', 'deleted', 'without_preload')),
 	    'without_preload', (SELECT min(f.path) FROM payonce.run_refusal f
 		WHERE f.job_id = v_job AND f.attempt = p_attempt AND f.code = 'without_preload'),
 	    'causes', (SELECT coalesce(jsonb_agg(s), '[]') FROM (
@@ -406,7 +406,7 @@ BEGIN
 		    count(nullif(f.path, '')) AS paths
 		  FROM payonce.run_refusal f
 		 WHERE f.job_id = v_job AND f.attempt = p_attempt
-		   AND f.code NOT IN ('missing', 'without_preload')
+		   AND f.code NOT IN ('missing', 'recalled', 'deleted', 'without_preload')
 		 GROUP BY 1 ORDER BY 1) s));
 	-- What the advice for a refusal depends on; see cli/run/refusals.c.
 	IF (body->>'refused')::int > 0 THEN
