@@ -26,3 +26,6 @@ EXTRA_DIST += tests/audit/README.md tests/audit/faults.py tests/audit/run \
 	tests/audit/scenario.py tests/audit/t_audit.sh \
 	tests/audit/t_audit_seeds.sh tests/audit/t_verdict.py \
 	tests/audit/traffic.py tests/audit/verdict.py
+FULL_TESTS += tests/audit/user/t_neighbor.sh
+EXTRA_DIST += tests/audit/user/neighbor tests/audit/user/street.py \
+	tests/audit/user/t_neighbor.sh
