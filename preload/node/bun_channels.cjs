@@ -40,6 +40,11 @@ function seeRequest(request) {
   if (request.method === "POST") request.end = watched(request.end, () => note("node:https under Bun", read));
 }
 
+/** @param {unknown} _ @param {unknown} url @param {any} protocols Or the options.  @param {any} options */
+function seeSocket(_, url, protocols, options = protocols) {
+  note("WebSocket", () => [url, options?.headers ?? { "sec-websocket-protocol": String(options?.protocols ?? protocols) }]);
+}
+
 /** @type {Record<string, (exports: any, name: string) => void>} */
 const watchers = {
   "node:http node:https"(http) {
@@ -57,10 +62,14 @@ const watchers = {
     Object.assign(original, { default: exports, fetch: exports });
     Reflect.set(require.cache, name, { id: name, loaded: true, exports });
   },
+  ws(original, name) {
+    const exports = original.WebSocket = watched(original, seeSocket);
+    Reflect.set(require.cache, name, { id: name, loaded: true, exports });
+    original.default = exports;
+  },
 };
 
-globalThis.WebSocket = watched(globalThis.WebSocket, (_, url, options) => note("WebSocket", () => [
-  url, options?.headers ?? { "sec-websocket-protocol": String(options?.protocols ?? options) }]));
+globalThis.WebSocket = watched(globalThis.WebSocket, seeSocket);
 for (const [names, watch] of Object.entries(watchers))
   for (const name of names.split(" "))
     try {

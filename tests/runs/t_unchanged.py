@@ -56,10 +56,15 @@ def setting(name, pattern):
 def submit_path(name):
     path = setting(name, r"\n\tbase").removeprefix(vendor.url) + setting(name, r"\n\tsubmit \{(?:(?!\n\t\}).)*?\burl")
     path = re.sub(r"\{\+?var:(\w+)\}", lambda var: re.search(rf"""['"]{var[1]}=(.*?)['"]""", files[name])[1], path)
+    # These have no path of their own at the gateway.
+    if name in ("fal", "fal_direct", "anthropic_batch", "gemini_batch", "bedrock", "runware"):
+        path = f"/{name.partition('_')[0]}{path}"
     return path.replace("{+model}", "a/b").replace("{model}", "a")
 
 
 class Unchanged(TestCase):
+    maxDiff = None
+
     def post(self, requests, *more, programs="bin", **variables):
         return rig.finish(site.start(site.top / programs / "payonce", "run", "posts", "--real-money", "--state", self.id(), *more, "--",
                                      "python3", "-c", POST, json.dumps(requests), keys=["OPENAI_API_KEY"], **variables))
@@ -72,7 +77,7 @@ class Unchanged(TestCase):
         out, _ = self.post(requests, "--stop", **{name: None for name in site.environment if "URL" in name},
                            **dict.fromkeys(variables.values(), "made-up"))
         arrived = {request.body.decode() for request in posts()}
-        self.assertEqual([(body, line) for (*_, body), line in zip(requests, out.splitlines(), strict=True) if body not in arrived], [])
+        self.assertEqual([(body, line[:120]) for (*_, body), line in zip(requests, out.splitlines(), strict=True) if body not in arrived], [])
 
     def test_a_kind_of_the_settings_adds_its_model(self):
         (site.top / "own.conf").write_text("kind openai_chat { provider = openai_chat  model = chosen  models = {'*'} }")
