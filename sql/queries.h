@@ -140,6 +140,7 @@ extern const char	sql_doctor_holds[];
 extern const char	sql_doctor_leases[];
 extern const char	sql_doctor_requests[];
 extern const char	sql_doctor_snapshots[];
+extern const char	sql_drain_calls[];
 extern const char	sql_ending_open[];
 extern const char	sql_fetch_files[];
 extern const char	sql_job_counts[];

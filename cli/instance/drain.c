@@ -15,36 +15,15 @@
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "provider/protected.h"
+#include "sql/queries.h"
 
 enum { ACCOUNTS_MAX = 1 << 16, REFUSAL_GRACE_MS = 5000, MARK_MS = 1000 };
 
-#define OPEN_CALLS(statuses)						\
-	" FROM payonce.generation_task t, payonce.stopped_work() s WHERE " \
-	"status IN (" statuses ") AND kind = ANY (string_to_array($1, ' ')) " \
-	"AND NOT payonce.is_stopped(t, s) AND NOT payonce.is_batch_row(t) "
-
-/* $2 is the run whose jobs are not waited for; '' for a batch; or NULL. */
-#define IS_LEFT	"($2 = '' OR job_id IN (SELECT job_id FROM payonce.run " \
-		"WHERE name = $2)) IS TRUE"
-
-/*
- * A look-up has another lease than the request that it looks for.  A stopped
- * job's unmarked task counts only at first ($3), while a mark may be under way.
- * A vendor that cannot be reached must not keep the keys on disk.
- */
-static const char	calls_sql[] =
-    "SELECT count(*) > 0 OR EXISTS (SELECT FROM (SELECT job_id, array_agg(id) "
-    "AS ids" OPEN_CALLS("'PENDING'") "AND NOT payonce.is_unreached(reason) "
-    "AND NOT " IS_LEFT " GROUP BY 1) j, payonce.queued_jobs(job_id) q "
-    "WHERE q.id = ANY (ids) AND NOT is_blocked) AS has_calls, "
-    "bool_or(status = 'RUNNING' AND lease_token = mark_token AND "
-    "lease_expires_at > now()) AS has_request, "
-    "bool_and(payonce.refuses_key(last_error) IS TRUE) AS is_refused, "
-    "$2 IS NULL AND payonce.run_awaits_response() AS awaits_response"
-    OPEN_CALLS("'RUNNING', 'SUBMITTED'")
-    "AND (status = 'RUNNING' OR result IS NOT NULL OR NOT " IS_LEFT ") "
-    "AND ($3 OR submit_started_at IS NOT NULL OR "
-    "(job_id = ANY (s.jobs)) IS NOT TRUE)";
+static const char	open_sql[] =
+    "SELECT FROM payonce.generation_task t, payonce.stopped_work() s WHERE "
+    "status IN ('PENDING', 'RUNNING', 'SUBMITTED') AND kind = ANY ("
+    "string_to_array($1, ' ')) AND NOT payonce.is_stopped(t, s) AND NOT "
+    "payonce.is_batch_row(t) LIMIT 1";
 
 static struct cli *
 reconnect(const struct drain *d)
@@ -84,7 +63,7 @@ drain_has_calls(struct drain *d)
 	bool		 has_calls;
 
 	if (plan_only_replays(d->plan) ||
-	    (res = db_query(reconnect(d), calls_sql, 3, params)) == NULL)
+	    (res = db_query(reconnect(d), sql_drain_calls, 3, params)) == NULL)
 		return false;
 	if (db_bool(res, 0, "has_request"))
 		d->requested_at = mono_now();
@@ -105,8 +84,7 @@ drain_remove_idle_keys(struct drain *d)
 
 	for (struct vendor *v = p->vendors; v < p->vendors + p->nvendors; v++)
 		if (p->nvendors > 1 && v->is_stored && db_count(p->site->cli,
-		    "SELECT" OPEN_CALLS("'PENDING', 'RUNNING', 'SUBMITTED'")
-		    "LIMIT 1", 1, (const char *[]){ v->kinds }) == 0) {
+		    open_sql, 1, (const char *[]){ v->kinds }) == 0) {
 			if (protected_is_name(v->name))
 				protected_remove_tokens(p->site->dir);
 			vendor_remove_key(p->site->dir, v->name);

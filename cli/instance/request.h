@@ -40,7 +40,8 @@ bool	request_make_late(const struct instance *, const struct late_key *,
  * names the command for LATE_TAKEN, and says why for LATE_BUSY.
  */
 enum late_result	instance_add_key(const struct instance *,
-			    const struct late_key *, char ret_holder[HOLDER_SIZE]);
+			    const struct late_key *,
+			    char ret_holder[HOLDER_SIZE]);
 /* Whether a keeper's reply names a command that uses this vendor. */
 bool	instance_find_holder(const struct buf *reply, const char *vendor,
 	    char ret[HOLDER_SIZE]);
