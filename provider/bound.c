@@ -242,8 +242,7 @@ price_limits(const struct provider *p, const struct task_context *task,
 	    num_decimal_mul(fee, l->is_regional ? REGIONAL_FACTOR : "1", fee,
 	    sizeof(fee)) == 0 && decimal_is_above(fee, "0"))
 		memcpy(ret, fee, DECIMAL_MAX);
-	return t->own != NULL || rates_cover(&t->rates, &q) ||
-	    strcmp(q.tier, "flex") == 0 || strcmp(q.tier, "batch") == 0;
+	return t->own != NULL || rates_bound(&t->rates, &q);
 }
 
 static bool
@@ -283,6 +282,7 @@ bound_tokens(const struct provider *p, const struct task_context *task,
 	if (most.in > stated.in || most.out > stated.out)
 		(void)price_limits(p, task, &most, t, b->most);
 	/* Each call of such a tool can fill the context again. */
+	b->has_tools = most.has_tools;
 	if (most.has_tools)
 		b->caveat = "the request uses server-side tools";
 	if (b->caveat != NULL)
@@ -290,8 +290,8 @@ bound_tokens(const struct provider *p, const struct task_context *task,
 }
 
 /* An operator's copy of a token API's file may price something else. */
-static bool
-is_by_token(const struct provider *p, const struct price *own)
+bool
+cost_is_by_token(const struct provider *p, const struct price *own)
 {
 	char	 word[DECIMAL_MAX];
 	size_t	 i;
@@ -319,11 +319,11 @@ bound_priced(const struct provider *p, const struct task_context *task,
 		b->caveat = no_price;
 		return;
 	}
-	if (is_by_token(p, t->own))
+	if (cost_is_by_token(p, t->own))
 		bound_tokens(p, task, input, t, b);
 	/* A token API may have models that are billed by the second. */
 	if (b->amount[0] == '\0' &&
-	    (!is_by_token(p, t->own) || p->cost.bounds.count > 0))
+	    (!cost_is_by_token(p, t->own) || p->cost.bounds.count > 0))
 		bound_units(p, task, input, t, b);
 }
 
@@ -416,6 +416,25 @@ bool
 provider_guesses_bound(const struct provider *p, const char *model)
 {
 	return provider_bound_caveat(p, model) == guessed;
+}
+
+bool
+provider_states_bill(const struct provider *p, const char *model)
+{
+	const struct task_context	 task = { .model = model,
+					    .created_us = INT64_MAX };
+	const struct rate_query		 q = listed_query(p, &task, "", 0);
+	const char			*currency;
+	struct rates			 rates;
+
+	if (p->cost.values.count > 0 || cost_price_for(&p->cost, &task) != NULL)
+		return true;
+	/* These add their figure to the usage; see read_stated(). */
+	if (slice_is(provider_vendor(p), "x-ai") ||
+	    slice_is(provider_vendor(p), "perplexity"))
+		return true;
+	pricelist_rates(listed_entry(p, model, &currency), &q, &rates);
+	return rates.count > 0;
 }
 
 bool

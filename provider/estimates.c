@@ -3,7 +3,7 @@
  *
  * Each element is [pattern, date, rules, source, block], from which SQL chooses
  * as listed.c does: by source, then by match, date and block.
- * The rules are lines of the price list, or "tokens=IN,OUT".
+ * The rules are lines of the price list, or "[above=SIZE] tokens=IN,OUT".
  */
 #include <stdio.h>
 #include <string.h>
@@ -94,6 +94,32 @@ put_token_rules(const struct provider *p, const char *model,
 	    IMAGE_TOKENS_HIGH);
 }
 
+/* Adds a rule for each size above which the entry has other rates. */
+static int
+put_long_rules(struct slice entry, struct rate_query q, struct buf *rules)
+{
+	struct slice	 rest = entry, above;
+	struct rates	 rates;
+	int		 rc = 0;
+
+	while (rc == 0 && rest.len > 0) {
+		char	 in[DECIMAL_MAX] = "0", out[DECIMAL_MAX] = "0";
+		int64_t	 size;
+
+		above = pricelist_attribute(slice_line(&rest), "above");
+		size = json_count((struct jtext){ above.at, above.len });
+		if (size < q.input_tokens)
+			continue;
+		q.input_tokens = size + 1;
+		pricelist_rates(entry, &q, &rates);
+		(void)rates_get(&rates, "in", in);
+		(void)rates_get(&rates, "out", out);
+		rc = buf_printf(rules, "\nabove=%lld tokens=%s,%s",
+		    (long long)size, in, out);
+	}
+	return rc;
+}
+
 static int
 put_model(const struct provider *p, const char *model, struct slice pattern,
     const struct origin *o, struct slice entry, struct buf *out)
@@ -103,16 +129,20 @@ put_model(const struct provider *p, const char *model, struct slice pattern,
 	const struct rate_query		 q = listed_query(p, &task, "", 0);
 	const struct price		*own = cost_price_for(&p->cost, &task);
 	struct rates			 rates;
+	struct slice			 lines = entry;
 	struct buf			 rules;
 	int				 rc = 0;
 
 	buf_init(&rules, PRICELIST_MAX);
 	pricelist_rates(own == NULL ? entry : (struct slice){ 0 }, &q, &rates);
-	(void)slice_line(&entry);
+	(void)slice_line(&lines);
 	if (own == NULL && (rates.formula.at != NULL || p->cost.format == NULL))
-		rc = entry.len > 0 ? buf_put(&rules, entry.at, entry.len) : 0;
+		rc = lines.len > 0 ? buf_put(&rules, lines.at, lines.len) : 0;
 	else if (p->cost.format != NULL)
 		rc = put_token_rules(p, model, own, &rates, &rules);
+	if (rc == 0 && own == NULL &&
+	    strncmp(buf_text(&rules), "tokens=", 7) == 0)
+		rc = put_long_rules(entry, q, &rules);
 	if (rc == 0 && (buf_puts(out, ",[") != 0 ||
 	    text_put_json(out, pattern.at, pattern.len) != 0 ||
 	    buf_printf(out, ",\"%.10s\",", o->date) != 0 ||

@@ -12,6 +12,7 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "provider/json.h"
+#include "provider/fees.h"
 #include "provider/parts.h"
 
 static const char	*no_headers[] = { NULL };
@@ -23,7 +24,8 @@ line_put(size_t row, const struct line_verdict *v, struct buf *out)
 	const char *const members[][2] = {
 		{ "status", v->status }, { "reason", v->reason },
 		{ "detail", v->detail }, { "cost", v->cost },
-		{ "currency", v->currency }
+		{ "currency", v->currency }, { "estimate", v->partial.amount },
+		{ "missing_fee", v->partial.missing }
 	};
 	const char	*result = v->response.result;
 	int	 rc = buf_printf(out, "%s{\"n\":%zu", buf_left(out) == 0 ||
@@ -72,13 +74,18 @@ price_at(struct provider *rows, const char *tier,
     const struct task_context *task, const struct view *view, bool has_result,
     char **ret, char **ret_currency)
 {
-	char	*own = rows->cost.tier;
-	int	 rc;
+	static const struct fees none;
+	char			*own = rows->cost.tier;
+	struct view		 tokens = *view;
+	struct cost_estimate	 partial;
+	int			 rc;
 
+	tokens.fees = &none;
 	mem_free(*ret_currency);
 	*ret_currency = NULL;
 	rows->cost.tier = (char *)tier;
-	rc = cost_of(rows, task, view, has_result, ret, ret_currency);
+	rc = cost_of(rows, task, &tokens, has_result, ret, ret_currency,
+	    &partial);
 	rows->cost.tier = own;
 	return rc;
 }
@@ -111,6 +118,29 @@ price(struct provider *rows, const struct task_context *task,
 	mem_free(batch);
 	mem_free(full);
 	return rc;
+}
+
+/* The fees of tools have no discount. */
+static int
+price_line(struct provider *rows, const struct task_context *task,
+    const struct view *view, struct line_verdict *v)
+{
+	struct cost_estimate	 sum = { 0 };
+	const int		 rc = price(rows, task, view,
+				    v->class == LINE_RESULT, sum.amount,
+				    &v->currency);
+
+	if (rc != 0 || sum.amount[0] == '\0')
+		return rc;
+	sum.currency = v->currency;
+	fees_add(rows, task, view, &sum);
+	if (num_decimal_check(sum.amount) != 0)
+		return 0;
+	if (sum.missing[0] != '\0')
+		v->partial = sum;
+	else
+		(void)strlcpy(v->cost, sum.amount, sizeof(v->cost));
+	return 0;
 }
 
 static bool
@@ -187,8 +217,7 @@ read_response(struct provider *rows, const struct task_context *task,
 	judge(&first, v);
 	submit_verdict_done(&first);
 	if (rc == 0 && v->class > LINE_UNCLEAR)
-		return price(rows, task, view, v->class == LINE_RESULT, v->cost,
-		    &v->currency);
+		return price_line(rows, task, view, v);
 	if (rc != 0 || v->class == LINE_FREE)
 		return rc;
 	message = take(&v->detail);

@@ -25,6 +25,7 @@ struct line_verdict {
 	char			*detail;
 	char			 cost[64];	/* "": unknown */
 	char			*currency;
+	struct cost_estimate	 partial;	/* if a fee has no price */
 	bool			 has_files;
 	struct poll_verdict	 response;	/* its result, if any */
 };

@@ -1,6 +1,7 @@
 /*
  * listed.c - prices a response by the price lists that apply to its provider.
  */
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -220,6 +221,27 @@ listed_entry(const struct provider *p, const char *model,
 	return entry;
 }
 
+struct slice
+listed_supplement(const struct provider *p, const char *suffix,
+    const char *model)
+{
+	const struct slice	 vendor = provider_vendor(p);
+	struct slice		 entry = { 0 };
+	enum name_match		 match = NAME_OTHER;
+	char			 name[128];
+
+	if (vendor.at == NULL)
+		return entry;
+	(void)snprintf(name, sizeof(name), "%.*s-%s", (int)vendor.len,
+	    vendor.at, suffix);
+	if (strncmp(model, "models/", 7) == 0)
+		model += 7;
+	for (const struct slice *v = pricelist_vendors(); v->at != NULL; v++)
+		if (slice_is(pricelist_name(*v), name))
+			pricelist_find(*v, model, &match, &entry);
+	return entry;
+}
+
 struct rate_query
 listed_query(const struct provider *p, const struct task_context *task,
     const char *tier, int64_t input_tokens)
@@ -273,8 +295,7 @@ int
 listed_cost(const struct provider *p, const struct task_context *task,
     const struct view *view, char *sum, const char **ret_currency)
 {
-	const struct jtext	 response = p->cost.root == NULL ? view->body :
-				    json_at(view->body, p->cost.root + 1);
+	const struct jtext	 response = cost_root(p, view);
 	struct jtext_iter	 it;
 	struct jtext		 entry;
 	struct tokens		 total, step;
@@ -294,7 +315,7 @@ listed_cost(const struct provider *p, const struct task_context *task,
 	/* The totals omit compaction and advisors, which have other rates. */
 	jtext_iter_init(&it, json_at(response, "usage/iterations"));
 	while (rc == 0 && jtext_iter_next(&it, NULL, &entry)) {
-		memset(total.counts, 0, METER_SEARCHES * sizeof(int64_t));
+		memset(total.counts, 0, METER_SECONDS * sizeof(int64_t));
 		step = total;
 		tokens_read_iteration(entry, &step);
 		rc = add_tokens(p, task, &step, sum, ret_currency);

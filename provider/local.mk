@@ -10,6 +10,9 @@ libprovider_a_SOURCES = \
 	provider/formula.c \
 	provider/carrier.c \
 	provider/carrier.h \
+	provider/fee_price.c \
+	provider/fees.c \
+	provider/fees.h \
 	provider/find.c \
 	provider/batch_state.c \
 	provider/lines.c \

@@ -33,21 +33,16 @@ cost_is_at(const struct provider *p, const char *place)
 	return p->cost.at != NULL && strcmp(p->cost.at, place) == 0;
 }
 
-int
-cost_read(const struct cost_rules *c, const struct task_context *task,
-    const struct view *view, bool has_result, char **ret, char **ret_currency)
+static bool
+is_amount(const char *text)
 {
-	char sum[DECIMAL_MAX] = "0";
-	int rc = read_value(c, task, view, has_result, sum, sizeof(sum));
+	return num_decimal_check(text) == 0 && text[0] != '-';
+}
 
-	if (rc == PO_ENOENT)
-		rc = read_usages(c, task, view, has_result, sum, sizeof(sum));
-	if (rc == PO_ENOMEM)
-		return rc;
-	if (rc < 0 || num_decimal_check(sum) < 0 || sum[0] == '-')
-		return 0;
-	if ((*ret = mem_strdup(sum)) == NULL)
-		return PO_ENOMEM;
+static int
+read_currency(const struct cost_rules *c, const struct view *view,
+    char **ret_currency)
+{
 	/*
 	 * A currency that is absent is the usual one.  One that could not be
 	 * read for lack of memory must not become another one.
@@ -65,6 +60,24 @@ cost_read(const struct cost_rules *c, const struct task_context *task,
 		*ret_currency = mem_strdup(c->currency.code != NULL ?
 		    c->currency.code : "USD");
 	return *ret_currency != NULL ? 0 : PO_ENOMEM;
+}
+
+int
+cost_read(const struct cost_rules *c, const struct task_context *task,
+    const struct view *view, bool has_result, char **ret, char **ret_currency)
+{
+	char sum[DECIMAL_MAX] = "0";
+	int rc = read_value(c, task, view, has_result, sum, sizeof(sum));
+
+	if (rc == PO_ENOENT)
+		rc = read_usages(c, task, view, has_result, sum, sizeof(sum));
+	if (rc == PO_ENOMEM)
+		return rc;
+	if (rc < 0 || !is_amount(sum))
+		return 0;
+	if ((*ret = mem_strdup(sum)) == NULL)
+		return PO_ENOMEM;
+	return read_currency(c, view, ret_currency);
 }
 
 /* Listed rates for what cost.usage names: seconds, images, units. */
@@ -153,27 +166,82 @@ read_stated(const struct provider *p, const struct view *view, char *ret)
 	return false;
 }
 
-int
-cost_of(const struct provider *p, const struct task_context *task,
-    const struct view *view, bool has_result, char **ret, char **ret_currency)
+struct jtext
+cost_root(const struct provider *p, const struct view *view)
 {
-	const char *currency = "USD";
-	char sum[DECIMAL_MAX] = "0";
+	return p->cost.root == NULL ? view->body :
+	    json_at(view->body, p->cost.root + 1);
+}
+
+/* With the user's own key, OpenRouter's figure is only its commission. */
+static void
+add_upstream(const struct view *view, struct cost_estimate *sum)
+{
+	const struct jtext usage = json_at(view->body, "usage");
+	const struct jtext own = json_at(usage, "is_byok");
+	const struct jtext v = json_at(usage,
+	    "cost_details/upstream_inference_cost");
+	char text[DECIMAL_MAX] = "";
+
+	if (jtext_type(own) != JTEXT_BOOL || own.at[0] != 't')
+		return;
+	if (jtext_type(v) == JTEXT_NUMBER && v.len < sizeof(text))
+		memcpy(text, v.at, v.len);
+	if (decimal_add_times(sum->amount, 1, text) != 0)
+		fees_note_missing(sum, "the upstream vendor");
+}
+
+/* A figure that the vendor states includes its fees. */
+static int
+read_sum(const struct provider *p, const struct task_context *task,
+    const struct view *view, bool has_result, struct cost_estimate *sum)
+{
 	int rc = 0;
 
-	if (!read_stated(p, view, sum)) {
-		rc = cost_read(&p->cost, task, view, has_result, ret,
-		    ret_currency);
-		if (rc < 0 || *ret != NULL ||
-		    cost_price_for(&p->cost, task) != NULL)
-			return rc;
-		rc = read_listed(p, task, view, has_result, sum, &currency);
+	if (!read_stated(p, view, sum->amount)) {
+		sum->currency = p->cost.currency.code;
+		rc = read_value(&p->cost, task, view, has_result, sum->amount,
+		    sizeof(sum->amount));
 	}
-	if (rc < 0 || num_decimal_check(sum) < 0 || sum[0] == '-')
+	if (rc == 0 && is_amount(sum->amount)) {
+		add_upstream(view, sum);
+		return 0;
+	}
+	if (rc == PO_ENOMEM)
+		return rc;
+	memcpy(sum->amount, "0", 2);
+	if (cost_price_for(&p->cost, task) == NULL)
+		rc = read_listed(p, task, view, has_result, sum->amount,
+		    &sum->currency);
+	else
+		rc = rc != PO_ENOENT ? PO_EINVAL : read_usages(&p->cost, task,
+		    view, has_result, sum->amount, sizeof(sum->amount));
+	if (rc == 0)
+		fees_add(p, task, view, sum);
+	return rc;
+}
+
+int
+cost_of(const struct provider *p, const struct task_context *task,
+    const struct view *view, bool has_result, char **ret, char **ret_currency,
+    struct cost_estimate *ret_partial)
+{
+	struct cost_estimate sum = { .amount = "0", .currency = "USD" };
+	const int rc = read_sum(p, task, view, has_result, &sum);
+
+	if (rc < 0 || !is_amount(sum.amount))
 		return rc == PO_ENOMEM ? rc : 0;
-	*ret = mem_strdup(sum);
-	*ret_currency = mem_strdup(currency);
-	return *ret != NULL && *ret_currency != NULL ? 0 : PO_ENOMEM;
+	if (sum.missing[0] != '\0') {
+		if (sum.currency != NULL)
+			*ret_partial = sum;
+		return 0;
+	}
+	if ((*ret = mem_strdup(sum.amount)) == NULL)
+		return PO_ENOMEM;
+	if (sum.currency == NULL)
+		return read_currency(&p->cost, view, ret_currency);
+	*ret_currency = mem_strdup(sum.currency);
+	return *ret_currency != NULL ? 0 : PO_ENOMEM;
 }
 
 int

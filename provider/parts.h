@@ -20,6 +20,7 @@ struct view {
 	struct jtext		 body;
 	bool			 is_too_deep;	/* so there is no body */
 	const struct task_context *task;	/* for predicates, or NULL */
+	const struct fees	*fees;		/* NULL: those of the body */
 };
 
 struct selector {
@@ -547,10 +548,15 @@ bool	cost_is_at(const struct provider *, const char *place);
 int	cost_read(const struct cost_rules *, const struct task_context *,
 	    const struct view *, bool has_result, char **ret,
 	    char **ret_currency);
-/* cost_of() is cost_read() with the price lists as the last resort. */
+/*
+ * cost_of() is cost_read() with the price lists as the last resort, plus the
+ * fees of tools.  If one has no price, the sum goes to ret_partial instead.
+ */
 int	cost_of(const struct provider *, const struct task_context *,
 	    const struct view *, bool has_result, char **ret,
-	    char **ret_currency);
+	    char **ret_currency, struct cost_estimate *ret_partial);
+/* The response within the body, by cost.root. */
+struct jtext	cost_root(const struct provider *, const struct view *);
 /* Sets the cost of a failure to 0 if cost.free_if holds. */
 int	 cost_waive(const struct provider *, const struct view *, char **cost,
 	    char **currency);
@@ -568,6 +574,9 @@ struct slice	listed_entry(const struct provider *, const char *model,
 struct slice	listed_resells(struct slice vendor);
 /* Takes the next name off such a list. */
 bool		listed_next_name(struct slice *list, struct slice *ret);
+/* The model's entry in the shipped block VENDOR-SUFFIX. */
+struct slice	listed_supplement(const struct provider *, const char *suffix,
+		    const char *model);
 struct rate_query listed_query(const struct provider *,
 		    const struct task_context *, const char *tier,
 		    int64_t input_tokens);
@@ -575,6 +584,15 @@ struct rate_query listed_query(const struct provider *,
 int	listed_cost(const struct provider *, const struct task_context *,
 	    const struct view *, char *sum, const char **ret_currency);
 bool	bound_rule_is_valid(const char *);
+/* Whether it is a token API, and its cost.price (or NULL) is for tokens. */
+bool	cost_is_by_token(const struct provider *, const struct price *own);
+
+/* ---- fee_price.c -------------------------------------------------------- */
+
+/* Adds the response's fees to the amount, and names those without a price. */
+void	fees_add(const struct provider *, const struct task_context *,
+	    const struct view *, struct cost_estimate *sum);
+void	fees_note_missing(struct cost_estimate *, const char *title);
 
 /* ---- unreported.c ------------------------------------------------------- */
 

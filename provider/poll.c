@@ -197,7 +197,7 @@ provider_read_cancel(const struct provider *p,
 	/* who answers with the request, as to a poll, may tell the bill */
 	if (rc == 0 && v.class == POLL_CANCELED && cost_is_at(p, "poll"))
 		rc = cost_of(p, task, &view, false, &v.cost,
-		    &v.currency);
+		    &v.currency, &v.estimate);
 	if (rc == 0 && v.class != POLL_PENDING)
 		rc = view_error(&p->poll_rules.error, &view, &v.error);
 	buf_done(&clean);
@@ -409,7 +409,7 @@ poll_finish(const struct provider *p, const struct task_context *task,
 	    (!has_hop && !p->is_sync && cost_is_at(p, "poll"))) &&
 	    v->class != POLL_MISSED && v->class != POLL_ACCOUNT)
 		rc = cost_of(p, task, view, v->class == POLL_DONE,
-		    &v->cost, &v->currency);
+		    &v->cost, &v->currency, &v->estimate);
 	if (rc == 0 && (v->class == POLL_FAILED || v->class == POLL_CANCELED))
 		rc = cost_waive(p, view, &v->cost, &v->currency);
 	if (rc == 0 && v->cost == NULL && ((v->class == POLL_DONE && is_last) ||

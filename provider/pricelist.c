@@ -437,6 +437,13 @@ rates_cover(const struct rates *r, const struct rate_query *q)
 }
 
 bool
+rates_bound(const struct rates *r, const struct rate_query *q)
+{
+	return rates_cover(r, q) || strcmp(q->tier, "flex") == 0 ||
+	    strcmp(q->tier, "batch") == 0;
+}
+
+bool
 rates_get(const struct rates *r, const char *name, char ret[DECIMAL_MAX])
 {
 	size_t	 i;

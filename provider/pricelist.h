@@ -75,6 +75,8 @@ void		pricelist_rates(struct slice model, const struct rate_query *,
 		    struct rates *ret);
 /* Whether the rates are those of the query's tier. */
 bool		rates_cover(const struct rates *, const struct rate_query *);
+/* Whether the query's tier costs no more than these rates. */
+bool		rates_bound(const struct rates *, const struct rate_query *);
 /* The price of one unit; false leaves ret unchanged. */
 bool		rates_get(const struct rates *, const char *name,
 		    char ret[DECIMAL_MAX]);

@@ -27,6 +27,7 @@ struct bound {
 	const char	*currency;
 	const char	*caveat;	/* why it may be exceeded, or NULL */
 	bool		 is_listed;	/* amount is the model's formula */
+	bool		 has_tools;	/* that run at the vendor */
 };
 
 /* listed.c */
@@ -59,6 +60,9 @@ const char	*provider_bound_caveat(const struct provider *,
 		    const char *model);
 /* Whether that is because payonce can only guess their bounds. */
 bool		 provider_guesses_bound(const struct provider *,
+		    const char *model);
+/* Whether its responses state a cost, or units that have a price. */
+bool		 provider_states_bill(const struct provider *,
 		    const char *model);
 /* Whether a request for the model (NULL: a listed one) gets an amount. */
 bool		 provider_can_reserve(const struct provider *,

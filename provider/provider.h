@@ -288,6 +288,7 @@ enum submit_class {
 struct cost_estimate {
 	char		 amount[64];	/* "": the reservation stands */
 	const char	*currency;	/* the provider's, or a constant */
+	char		 missing[160];	/* paid work that it leaves out */
 };
 
 struct submit_verdict {

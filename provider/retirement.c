@@ -27,26 +27,6 @@ read_value(struct slice entry, const char *key, char *ret, size_t size)
 	(void)snprintf(ret, size, "%.*s", (int)value.len, value.at);
 }
 
-static struct slice
-shipped_entry(const struct provider *p, const char *model)
-{
-	const struct slice	 vendor = provider_vendor(p);
-	struct slice		 entry = { 0 };
-	enum name_match		 match = NAME_OTHER;
-	char			 name[SUCCESSOR_MAX];
-
-	if (vendor.at == NULL)
-		return entry;
-	(void)snprintf(name, sizeof(name), "%.*s-ends", (int)vendor.len,
-	    vendor.at);
-	if (strncmp(model, "models/", 7) == 0)
-		model += 7;
-	for (const struct slice *v = pricelist_vendors(); v->at != NULL; v++)
-		if (slice_is(pricelist_name(*v), name))
-			pricelist_find(*v, model, &match, &entry);
-	return entry;
-}
-
 static struct retirement
 read_one(const struct provider *p, const char *model)
 {
@@ -58,7 +38,7 @@ read_one(const struct provider *p, const char *model)
 
 	read_value(entry, "ends", r.day, sizeof(r.day));
 	if (r.day[0] == '\0') {
-		entry = shipped_entry(p, model);
+		entry = listed_supplement(p, "ends", model);
 		read_value(entry, "ends", r.day, sizeof(r.day));
 	}
 	if (r.day[0] == '\0' || day_parse(r.day, &day) != 0)

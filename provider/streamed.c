@@ -174,6 +174,10 @@ add_event(struct streamed *s, struct jtext event)
 		return rc;
 	tokens = text_tokens(event);
 	is_usage = has_usage(event) || has_usage(inner);
+	if (tokens > 0)
+		fees_forget_zeros(&s->fees);
+	fees_scan(&s->fees, event);
+	fees_scan(&s->fees, inner);
 	s->arrived += tokens;
 	s->is_stopped = s->is_at_end || stop.key != NULL ||
 	    (s->is_stopped && tokens == 0);
@@ -236,7 +240,8 @@ streamed_estimate(const struct streamed *s, const struct task_context *task,
 {
 	const struct answer	 a = streamed_answer(s, &(struct answer){ 0 });
 	const struct view	 view = { .answer = &a, .task = task,
-				    .body = { a.body, a.body_len } };
+				    .body = { a.body, a.body_len },
+				    .fees = &s->fees };
 
 	/* Complete usage needs no guess at the output. */
 	return estimate_stream(s->provider, task, &view, s->has_usage ? 0 :
@@ -250,7 +255,8 @@ streamed_verdict(const struct streamed *s, const struct task_context *task,
 	const struct provider	*p = s->provider;
 	const struct answer	 a = streamed_answer(s, whole);
 	const struct view	 view = { .answer = &a, .task = task,
-				    .body = { a.body, a.body_len } };
+				    .body = { a.body, a.body_len },
+				    .fees = &s->fees };
 	int			 rc = 0;
 
 	*ret = (struct submit_verdict){ .class = SUBMIT_RESULT,
@@ -284,6 +290,6 @@ streamed_verdict(const struct streamed *s, const struct task_context *task,
 	/* Usage from before the output says little about a failed stream. */
 	if (rc == 0 && p->cost.at != NULL && (!s->is_failed || s->has_usage))
 		rc = cost_of(p, task, &view, !s->is_failed, &ret->cost,
-		    &ret->currency);
+		    &ret->currency, &ret->estimate);
 	return rc;
 }

@@ -5,6 +5,7 @@
 #ifndef PAYONCE_STREAMED_H
 #define PAYONCE_STREAMED_H
 
+#include "provider/fees.h"
 #include "provider/provider.h"
 
 struct streamed {
@@ -12,6 +13,7 @@ struct streamed {
 	/* The first, the final and all usage events, merged into one object. */
 	struct buf		 summary;
 	struct poll_verdict	 links;		/* only its artifacts */
+	struct fees		 fees;		/* of all events */
 	int64_t			 arrived;	/* output tokens, estimated */
 	bool			 has_usage;	/* since the latest of them */
 	bool			 is_done;	/* a final event has come */

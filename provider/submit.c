@@ -143,7 +143,7 @@ provider_read_submit(const struct provider *p,
 	    v.class == SUBMIT_RESULT)) {
 		if (cost_is_at(p, "submit"))
 			rc = cost_of(p, task, &view, true, &v.cost,
-			    &v.currency);
+			    &v.currency, &v.estimate);
 	} else if (rc == 0) {
 		if (v.class != SUBMIT_UNKNOWN && v.class != SUBMIT_DUPLICATE)
 			rc = view_refusal(&view, &v.refusal);
@@ -186,7 +186,8 @@ read_failure(const struct provider *p, const struct task_context *task,
 		return PO_ENOMEM;
 	return cost_is_at(p, "submit") || (p->is_sync ? cost_is_at(p,
 	    "result") : v->request_id != NULL && p->cost.at != NULL) ?
-	    cost_of(p, task, view, false, &v->cost, &v->currency) : 0;
+	    cost_of(p, task, view, false, &v->cost, &v->currency,
+	    &v->estimate) : 0;
 }
 
 void

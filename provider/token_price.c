@@ -32,8 +32,6 @@ static const struct {
 	[METER_OUT_VIDEO] = { "out_video", METER_OUT, NONE },
 	[METER_REASONING] = { "reasoning", METER_OUT, NONE },
 	[METER_CITATIONS] = { "citations", NONE, NONE },
-	[METER_SEARCHES] = { "searches", NONE, NONE },
-	[METER_FILE_SEARCHES] = { "file_searches", NONE, NONE },
 	[METER_SECONDS] = { "seconds", NONE, NONE },
 	[METER_REQUESTS] = { "requests", NONE, NONE },
 };
@@ -66,7 +64,7 @@ tokens_price(const struct tokens *t, const struct rates *rates,
 		    rates_get(rates, "cached", each))))
 			continue;
 		is_priced = true;
-		if (t->is_regional && m < METER_SEARCHES)
+		if (t->is_regional && m < METER_SECONDS)
 			rc = num_decimal_mul(each, REGIONAL_FACTOR, each,
 			    sizeof(each));
 		if (rc == 0)

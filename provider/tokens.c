@@ -35,28 +35,6 @@ either(struct jtext a, struct jtext b)
 }
 
 static void
-read_tool_calls(struct jtext response, struct tokens *t)
-{
-	struct jtext_iter	 it;
-	struct jtext		 item, type, action;
-	int64_t			 searches = 0;
-
-	jtext_iter_init(&it, json_at(response, "output"));
-	while (jtext_iter_next(&it, NULL, &item)) {
-		type = json_at(item, "type");
-		action = json_at(item, "action/type");
-		searches += jtext_is(type, "web_search_call") &&
-		    (action.at == NULL || jtext_is(action, "search"));
-		t->counts[METER_FILE_SEARCHES] += jtext_is(type,
-		    "file_search_call");
-	}
-	t->counts[METER_SEARCHES] = json_count(json_at(response,
-	    "tool_usage/web_search/num_requests"));
-	if (t->counts[METER_SEARCHES] < 0)
-		t->counts[METER_SEARCHES] = searches;
-}
-
-static void
 read_openai(struct jtext response, struct tokens *t)
 {
 	const struct jtext	 usage = json_at(response, "usage");
@@ -87,7 +65,6 @@ read_openai(struct jtext response, struct tokens *t)
 	if (json_count(json_at(usage, "total_tokens")) == t->counts[METER_IN] +
 	    t->counts[METER_OUT] + t->counts[METER_REASONING])
 		t->counts[METER_OUT] += t->counts[METER_REASONING];
-	read_tool_calls(response, t);
 	json_copy(json_at(response, "service_tier"), t->tier, sizeof(t->tier));
 }
 
@@ -100,7 +77,6 @@ read_anthropic(struct jtext usage, struct tokens *t)
 	add(t, METER_WRITE, usage, "cache_creation_input_tokens");
 	add(t, METER_WRITE_1H, usage,
 	    "cache_creation/ephemeral_1h_input_tokens");
-	add(t, METER_SEARCHES, usage, "server_tool_use/web_search_requests");
 	t->counts[METER_IN] += t->counts[METER_CACHED] + t->counts[METER_WRITE];
 	json_copy(json_at(usage, "service_tier"), t->tier, sizeof(t->tier));
 	if (jtext_is(json_at(usage, "speed"), "fast"))
@@ -240,4 +216,17 @@ tokens_read_iteration(struct jtext entry, struct tokens *t)
 	memset(t->counts, 0, sizeof(t->counts));
 	json_copy(json_at(entry, "model"), t->model, sizeof(t->model));
 	read_anthropic(entry, t);
+}
+
+void
+tokens_read_image_tool(struct jtext response, struct tokens *t)
+{
+	const struct jtext	 u = json_at(response, "tool_usage/image_gen");
+
+	*t = (struct tokens){ 0 };
+	add(t, METER_IN, u, "input_tokens");
+	add(t, METER_IN_IMAGE, u, "input_tokens_details/image_tokens");
+	add(t, METER_OUT, u, "output_tokens");
+	add(t, METER_OUT_IMAGE, u, "output_tokens_details/image_tokens");
+	add_once(t, METER_OUT_IMAGE, u, "output_tokens");
 }

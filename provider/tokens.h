@@ -21,7 +21,7 @@ enum meter {
 	METER_CACHED_VIDEO, METER_WRITE, METER_WRITE_1H,
 	METER_OUT, METER_OUT_AUDIO, METER_OUT_IMAGE, METER_OUT_VIDEO,
 	METER_REASONING, METER_CITATIONS,
-	METER_SEARCHES, METER_FILE_SEARCHES, METER_SECONDS, METER_REQUESTS,
+	METER_SECONDS, METER_REQUESTS,
 	METER_MAX
 };
 
@@ -54,6 +54,8 @@ void		tokens_read(const char *format, struct jtext response,
 		    struct tokens *ret);
 /* Reads one entry of Anthropic's usage.iterations. */
 void		tokens_read_iteration(struct jtext, struct tokens *ret);
+/* Reads what the image tool has used, in a response of the Responses API. */
+void		tokens_read_image_tool(struct jtext, struct tokens *ret);
 
 /* token_price.c */
 

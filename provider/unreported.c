@@ -80,32 +80,37 @@ price_own(const struct price *own, const struct tokens *t, char *sum)
 
 static void
 price(const struct provider *p, const struct task_context *task,
-    const struct tokens *t, struct cost_estimate *ret)
+    const struct view *view, const struct tokens *t, struct cost_estimate *ret)
 {
 	const struct price	*own = cost_price_for(&p->cost, task);
 	const struct rate_query	 q = listed_query(p, task, t->tier,
 				    t->counts[METER_IN]);
-	struct slice		 entry = listed_entry(p, task->model,
-				    &ret->currency);
+	struct slice		 entry;
 	struct rates		 rates;
 	char			 sum[DECIMAL_MAX] = "0";
 
-	if (entry.at == NULL)
+	/* cost_of() has priced all that it could. */
+	if (ret->missing[0] != '\0')
+		return;
+	if ((entry = listed_entry(p, task->model, &ret->currency)).at == NULL)
 		entry = listed_entry(p, t->model, &ret->currency);
 	if (own != NULL)
 		ret->currency = p->cost.currency.code;
 	pricelist_rates(entry, &q, &rates);
 	if ((own != NULL ? price_own(own, t, sum) : tokens_price(t, &rates,
-	    sum)) == 0 && ret->currency != NULL &&
-	    num_decimal_check(sum) == 0 && decimal_is_above(sum, "0"))
-		(void)snprintf(ret->amount, sizeof(ret->amount), "%s", sum);
+	    sum)) != 0 || ret->currency == NULL ||
+	    num_decimal_check(sum) != 0 || !decimal_is_above(sum, "0"))
+		return;
+	(void)snprintf(ret->amount, sizeof(ret->amount), "%s", sum);
+	fees_add(p, task, view, ret);
+	if (own == NULL && !rates_bound(&rates, &q))
+		fees_note_missing(ret, "the service tier");
 }
 
 static void
 read_usage(const struct provider *p, const struct view *view, struct tokens *t)
 {
-	tokens_read(p->cost.format, p->cost.root == NULL ? view->body :
-	    json_at(view->body, p->cost.root + 1), t);
+	tokens_read(p->cost.format, cost_root(p, view), t);
 }
 
 /* Fills in what was not reported.  PO_ENOENT: there is nothing to go by. */
@@ -147,7 +152,7 @@ estimate_stream(const struct provider *p, const struct task_context *task,
 		return 0;
 	read_usage(p, view, &t);
 	if ((rc = complete(p, task, arrived, &t, &l)) == 0)
-		price(p, task, &t, ret);
+		price(p, task, view, &t, ret);
 	return rc == PO_ENOMEM ? rc : 0;
 }
 
@@ -164,7 +169,7 @@ estimate_response(const struct provider *p, const struct task_context *task,
 		return 0;
 	read_usage(p, view, &t);
 	if (t.is_reported) {
-		price(p, task, &t, ret);
+		price(p, task, view, &t, ret);
 		return 0;
 	}
 	rc = complete(p, task, view->body.at != NULL ? text_tokens(view->body) :
@@ -172,6 +177,6 @@ estimate_response(const struct provider *p, const struct task_context *task,
 	/* A bound that the request states is near enough, and safer. */
 	if (rc == 0 && (a->status / 100 == 4 || ((l.is_in_open ||
 	    l.is_out_open) && strcmp(p->cost.format, "images") != 0)))
-		price(p, task, &t, ret);
+		price(p, task, view, &t, ret);
 	return rc == PO_ENOMEM ? rc : 0;
 }

@@ -274,6 +274,7 @@ report_ended(struct worker *w, const struct job *j, struct msg_ended *m)
 	m->finding = mp_str(j->finding);
 	if (m->cost.len == 0 && j->estimate.amount[0] != '\0') {
 		m->estimate = mp_str(j->estimate.amount);
+		m->missing_fee = mp_str(j->estimate.missing);
 		m->currency = mp_str(j->estimate.currency);
 	}
 	report_sent(w, j, verdict_name(m->verdict),

@@ -91,3 +91,13 @@ limits_advise_instance(const struct limit_use *u, FILE *out,
 	    "    %s budget --limit %s --per %s\n", command != NULL ? command :
 	    "payonce", u->enough, u->per);
 }
+
+void
+limits_describe_fees(const char *fees, const char *unit, bool is_private,
+    char ret[LIMITS_TEXT_MAX])
+{
+	(void)snprintf(ret, LIMITS_TEXT_MAX, "the fee for %.200s is unknown, "
+	    "so the bill can exceed the amounts shown, and a limit. With %s, "
+	    "each further such %s counts with at least that amount", fees,
+	    is_private ? "--estimate USD" : "an estimate for the kind", unit);
+}

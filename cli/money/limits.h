@@ -32,4 +32,10 @@ void	limits_explain(const struct cli *, const struct limit_use *, FILE *);
 void	limits_advise_instance(const struct limit_use *, FILE *,
 	    const char *command);
 
+enum { LIMITS_TEXT_MAX = 512 };
+
+/* Says that these fees have no price.  unit is "call" or "row". */
+void	limits_describe_fees(const char *fees, const char *unit,
+	    bool is_private, char ret[LIMITS_TEXT_MAX]);
+
 #endif

@@ -326,6 +326,7 @@ closing_print(const struct attempt *a, int status)
 		print_last(a);
 	(void)notes_print_signed(a, true);
 	notes_print_unpriced(a);
+	(void)notes_print_fees(a);
 	uncounted_print(a);
 	print_sums(a, bypass_print(a));
 }

@@ -2,6 +2,7 @@
  * notes.c - closing lines about what neither the refusals nor the sums show.
  */
 #include "cli/advice/again.h"
+#include "cli/money/limits.h"
 #include "cli/run/own.h"
 #include "cli/run/run.h"
 #include "common/mem.h"
@@ -177,6 +178,18 @@ notes_print_unpriced(const struct attempt *a)
 	if (*text_of(report_member(a, "unpriced_path"), "", path) != '\0')
 		(void)fprintf(stderr, "payonce: a POST to %s has no known "
 		    "price, so the sums leave out what it costs.\n", path);
+}
+
+bool
+notes_print_fees(const struct attempt *a)
+{
+	char	 fees[TEXT_MAX], text[LIMITS_TEXT_MAX];
+
+	if (*text_of(report_member(a, "missing_fees"), "", fees) == '\0')
+		return false;
+	limits_describe_fees(fees, "call", a->own != NULL, text);
+	(void)fprintf(stderr, "payonce: warning: %s.\n", text);
+	return true;
 }
 
 bool

@@ -24,6 +24,19 @@
 
 enum { TICK_MS = 100, REPORT_MS = 1000, GRACE_MS = 5000 };
 
+/* A run's --estimate ends the wait only if no bill will come. */
+static const char *
+trial_end(const struct attempt *a)
+{
+	if (a->own == NULL)
+		return " until the model has a bill. An estimate for the kind "
+		    "lets more run at once.";
+	return is_true(report_member(a, "waiting/is_never_billed")) ?
+	    ". This vendor states no bill; if you know the most that a call "
+	    "costs, --estimate USD lets more run at once." :
+	    " until the model has a bill.";
+}
+
 static bool
 say_waiting(struct attempt *a)
 {
@@ -46,9 +59,7 @@ say_waiting(struct attempt *a)
 	    "waiting/running")));
 	if (jtext_is(report_member(a, "waiting/for"), "trial"))
 		(void)fprintf(stderr, "their cost is only a guess, so under "
-		    "the limit one runs at a time until the model has a bill. "
-		    "%s lets more run at once.\n", a->own != NULL ?
-		    "--estimate USD" : "An estimate for the kind");
+		    "the limit one runs at a time%s\n", trial_end(a));
 	else if (jtext_is(report_member(a, "waiting/for"), "reservation"))
 		(void)fputs("each reserves the most that it can cost under the "
 		    "limit. A lower max_tokens or a higher limit lets more run "
@@ -88,6 +99,7 @@ watch(struct attempt *a, int fd, pid_t run)
 	struct mono	 report_at = mono_add_ms(mono_now(), REPORT_MS);
 	bool		 is_said = a->cli->is_json;
 	bool		 has_warned = false, has_named_option = false;
+	bool		 has_named_fee = false;
 	uint64_t	 told = 0;
 	struct mono	 refused_at = mono_now();
 	bool		 may_end = a->own != NULL;
@@ -109,6 +121,7 @@ watch(struct attempt *a, int fd, pid_t run)
 		has_warned = has_warned || objects_print_unused_batch(a);
 		has_named_option = has_named_option || a->cli->is_json ||
 		    notes_print_signed(a, false);
+		has_named_fee = has_named_fee || notes_print_fees(a);
 		errors_announce(a->cli, stderr, "payonce: still trying; ",
 		    report_member(a, "errors"), &told);
 		/* A private instance has no operator who would mend the key. */

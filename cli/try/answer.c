@@ -178,6 +178,7 @@ trial_tell_submit(const struct trial *t, const struct submit_verdict *v)
 	tell(t, "cost", v->cost);
 	tell(t, "estimate", v->estimate.amount[0] != '\0' ? v->estimate.amount :
 	    NULL);
+	tell(t, "omits", v->estimate.missing);
 	tell(t, "currency", v->currency);
 	tell_bound(t);
 	tell(t, "reason", v->reason);
@@ -207,6 +208,7 @@ trial_tell_poll(const struct trial *t, const struct poll_verdict *v)
 	tell(t, "cost", v->cost);
 	tell(t, "estimate", v->estimate.amount[0] != '\0' ? v->estimate.amount :
 	    NULL);
+	tell(t, "omits", v->estimate.missing);
 	tell(t, "currency", v->currency);
 	tell_bound(t);
 	tell(t, "reason", v->reason);

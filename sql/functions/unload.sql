@@ -4,7 +4,7 @@
 -- may be repeated, since only rows that still follow the carrier are changed.
 
 -- p_lines has for each row its "task", a "status", and what is known of "reason",
--- "detail", "result", "cost" and "currency".  A row that stays
+-- "detail", "result", "cost", "estimate", "missing_fee" and "currency".  A row that stays
 -- SUBMITTED has files in its result, which an ordinary poll worker saves.
 CREATE OR REPLACE FUNCTION payonce.end_rows(p_host text, p_lines jsonb,
     p_actor text DEFAULT NULL)
@@ -23,12 +23,15 @@ BEGIN
 		    x.status IN ('SUCCEEDED', 'FAILED', 'CANCELED') AS ends
 		  FROM jsonb_to_recordset(p_lines) AS x(task bigint,
 			status payonce.task_status, reason text, detail text,
-			result jsonb, cost numeric, currency text)
+			result jsonb, cost numeric, estimate numeric, missing_fee text, currency text)
 		  JOIN payonce.generation_task o ON o.id = x.task),
 	upd AS (
 		UPDATE payonce.generation_task t
 		   SET status = l.status, reason = l.reason, detail = l.detail,
 		       result = l.result, cost_actual = l.cost,
+		       cost_estimated = CASE WHEN l.missing_fee IS NULL THEN t.cost_estimated
+			ELSE payonce.note_missing_fee(t.id, l.missing_fee, l.estimate, l.currency,
+			    l.status <> 'FAILED', 0.5) END,
 		       result_at = CASE WHEN l.result IS NOT NULL THEN v_now END,
 		       currency = coalesce(l.currency, t.currency),
 		       -- The wait says nothing of how long a request takes.

@@ -6,6 +6,8 @@ CREATE TYPE payonce.change AS (
 	-- Any: the bill, an estimate that replaces the reservation, the HTTP request id.
 	-- In a mark, cost is the kind's estimate, or the provider's price if is_quoted.
 	cost numeric, estimate numeric, currency text, trace_id text,
+	-- Any: paid work that the estimate leaves out.
+	missing_fee text,
 	-- Any: for last_error, and for a recheck.
 	request text, error text, key_digest text, finding text,
 	-- release, reject, fail, park, expire; progress has only a detail.
@@ -14,7 +16,7 @@ CREATE TYPE payonce.change AS (
 	send_s int, idem_ttl_s int, lookup_s int, callback text,
 	-- mark: for reserve().  If is_listed, the bound is the price list's formula.
 	is_quoted boolean, is_listed boolean, bound numeric, most numeric, guess numeric,
-	bound_in text, caveat text,
+	bound_in text, caveat text, is_never_billed boolean,
 	-- mark of a vendor batch.
 	is_carrier boolean, rows text,
 	-- record.  An echo says that the request id was found by the task's input.

@@ -11,6 +11,7 @@
 #include "common/err.h"
 #include "common/text.h"
 #include "provider/forward.h"
+#include "provider/pricing.h"
 #include "supervisor/supervisor.h"
 
 #define CHANGES_MAX	((size_t)512 << 20)
@@ -158,6 +159,8 @@ put_mark(struct change *c, const struct super *s, const struct task *t)
 		put_true(c, "is_listed", t->report.is_listed);
 	}
 	put_text(c, "caveat", t->report.caveat);
+	put_true(c, "is_never_billed", t->report.caveat != NULL && p != NULL &&
+	    !provider_states_bill(p->provider, t->model));
 	put_text(c, "rows", t->report.rows);
 	if (t->report.callback != NULL) {
 		put_text(c, "callback", t->report.callback);
@@ -236,6 +239,7 @@ put_report(struct change *c, const struct super *s, const struct task *t)
 		break;
 	}
 	put_text(c, "estimate", r->estimate);
+	put_text(c, "missing_fee", r->missing_fee);
 	if (r->estimate != NULL && t->op != OP_DONE && t->op != OP_FAIL)
 		put_text(c, "currency", r->currency);
 	put_text(c, "trace_id", t->trace_id);

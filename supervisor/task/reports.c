@@ -511,6 +511,8 @@ take_ending(struct task *t, const struct msg_ended *m,
 	if (err == 0)
 		err = mp_dup_opt(m->estimate, &t->report.estimate);
 	if (err == 0)
+		err = mp_dup_opt(m->missing_fee, &t->report.missing_fee);
+	if (err == 0)
 		err = take_cost(t, m->cost, m->currency);
 	if (err == 0)
 		err = take_finding(t, m->key_digest, m->finding);

@@ -116,6 +116,7 @@ report_done(struct report *r)
 	mem_free(r->most);
 	mem_free(r->rows);
 	mem_free(r->estimate);
+	mem_free(r->missing_fee);
 	mem_free(r->callback);
 	mem_free(r->bound_currency);
 	mem_free(r->reason);

@@ -109,7 +109,7 @@ struct report {
 	char			*cost;
 	char			*currency;
 	char			*bound, *bound_currency, *caveat, *callback;
-	char			*most, *guess, *estimate, *rows;
+	char			*most, *guess, *estimate, *missing_fee, *rows;
 	bool			 is_listed;	/* bound */
 	char			*reason;
 	char			*detail;

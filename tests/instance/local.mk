@@ -13,8 +13,8 @@ EXTRA_DIST += tests/instance/bench.py \
 	tests/instance/t_proxy.py tests/instance/t_shared.py
 CI_TESTS += tests/instance/t_figures.py
 EXTRA_DIST += tests/instance/t_figures.py
-CI_TESTS += tests/instance/t_limits.py
-EXTRA_DIST += tests/instance/t_limits.py
+CI_TESTS += tests/instance/t_limits.py tests/instance/t_fees.py
+EXTRA_DIST += tests/instance/t_limits.py tests/instance/t_fees.py
 CI_TESTS += tests/instance/t_signed.py
 EXTRA_DIST += tests/instance/t_signed.py
 CI_TESTS += tests/instance/t_container.py

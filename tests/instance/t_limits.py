@@ -97,10 +97,12 @@ class Limits(TestCase):
     def test_a_run_that_submits_all_and_then_collects(self):
         self.h.verb("budget", "--limit", "20", "--per", "month")
         self.till.gate.clear()
-        run = self.h.start_run("clips", *replicate(SUBMIT_THEN_COLLECT, *"1234"))
+        # The estimate is meant for another model.  It replaces neither the wait nor the dearest bill.
+        run = self.h.start_run("clips", *replicate(SUBMIT_THEN_COLLECT, *"1234"), more=("--estimate", "0.03"))
         out = ""
-        while "submitted" not in out or "--estimate USD lets more run" not in out:
+        while "submitted" not in out or "until the model has a bill" not in out:
             out += read_until(run, "\n")
+        self.assertNotIn("lets more run", out)
         self.assertEqual(len(self.till.charges), 1)
         self.till.gate.set()
         out = finish(run)

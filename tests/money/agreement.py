@@ -20,7 +20,7 @@ def blocks_by_vendor():
     found = {}
     for block in re.split(r"(?m)^(?=vendor )", LIST)[1:]:
         found[block.split()[1]] = found.get(block.split()[1], "") + block
-    return {name: block for name, block in found.items() if not re.fullmatch("maxima|output-tokens|.*-ends", name)}
+    return {name: block for name, block in found.items() if not re.fullmatch("maxima|output-tokens|.*-(ends|fees)", name)}
 
 
 def spellings(pattern):

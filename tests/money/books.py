@@ -50,5 +50,5 @@ def chat(tokens_in=0, tokens_out=0, details=None, **more):
 
 
 if __name__ == "__main__":
-    modules = ["prices", "limits", "bills", "media", "agreement", "unbounded", "guesses"]
+    modules = ["prices", "limits", "bills", "media", "agreement", "unbounded", "guesses", "fees"]
     unittest.main(None, argv=["", "-v", *(sys.argv[1:] or modules)])

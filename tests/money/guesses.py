@@ -116,6 +116,17 @@ class Guesses(TestCase):
         self.assertAlmostEqual(clips.finish(), 4 * 3.45 + 30 * 0.025)
         self.assertNotIn(note, " ".join(payonce("budget").split()))
 
+    def test_the_dearest_of_different_bills(self):
+        """It is neither the first nor the last, and each has its own row in the daily sums."""
+        clips = Clips("g_dearest", AVATAR, 100)
+        for clips.units in 10, 30, 20:
+            enqueue(clips.name, [{"prompt": f"of{clips.units}"}], f", customer => 'c{clips.units}'")
+            clips.finish()
+        clips.ended = set()
+        clips.order("next")
+        self.assertEqual((clips.at_once(), clips.count("status = 'SUBMITTED' AND cost_estimated = 3.45")), (1, 1))
+        clips.finish()
+
     def test_a_parked_guess_leaves_room_and_then_counts_with_the_bill(self):
         clips = Clips("g_parked", AVATAR, 11)
         clips.order("lost", *takes(5))

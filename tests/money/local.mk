@@ -14,6 +14,7 @@ EXTRA_DIST += \
 	tests/money/bench.py \
 	tests/money/bills.py \
 	tests/money/books.py \
+	tests/money/fees.py \
 	tests/money/guesses.py \
 	tests/money/limits.py \
 	tests/money/media.py \

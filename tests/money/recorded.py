@@ -28,6 +28,8 @@ APIS = [
 LIST = pathlib.Path(__file__).resolve().parents[2] / "etc/prices.txt"
 HOSTS = re.findall(r"(?m)^vendor (\S+) .*host=(\S+)", LIST.read_text())
 STALE = "mistral-small-latest", "mistral-large-latest"
+# Tools that may have no price.
+UNPRICED = r"code_execution_tool_result|(code_interpreter|image_generation|web_search)_call|nova_(code|grounding)|executed_tools|-search-"
 
 
 def load():
@@ -70,6 +72,8 @@ def stated(c):
     if "cost_in_usd_ticks" in c["usage"]:
         return c["usage"]["cost_in_usd_ticks"] / 1e10
     cost = c["usage"].get("cost")
+    if c["usage"].get("is_byok"):
+        return cost + c["usage"]["cost_details"]["upstream_inference_cost"]
     return cost["total_cost"] if isinstance(cost, dict) else cost
 
 
@@ -82,6 +86,8 @@ def explain(c, counted):
         return "a free GET that resumes a stream"
     if stated(c) is not None and is_near(counted, stated(c)):
         return "ours agrees with the vendor's own figure"
+    if counted and re.search("search[-_]preview", c["text"]) and any(is_near(counted, c["full"] + fee) for fee in (0.015, 0.025)):
+        return "the reference lacks the rate of the search preview"
     if c["model"] in STALE and counted:
         return "the reference prices this alias as an older model"
     if counted is None and re.search(r'"provisioned"|"type": ?"flex"', c["text"]):
@@ -138,6 +144,8 @@ for c in cases:
             faults.append(f"{c['name']}: {ours}, but the vendor states {stated(c)}")
     if c["raw"] is not None:
         counted = rows.get(c.get("counted"), [ours])[0]
+        if counted is None and re.search(UNPRICED, c["text"]):
+            counted = reserved  # The estimate must then have all that the reference has.
         # Any of the day's rates: the reference has peak hours on weekends too, and an
         # hour may end during the run.  prices.py tests which rate applies when.
         c |= next((t for t in c["theirs"] if is_near(counted, t["full"])), c["theirs"][0])

@@ -14,6 +14,12 @@ function toolCalls(text) {
   }
 }
 
+function groundings(text, model) {
+  const lists = [...text.matchAll(/"(?:web|image)SearchQueries": ?(\[(?:"(?:[^"\\]|\\.)*"|[,\s])*\])/g)]
+  const { size } = new Set(lists.flatMap((m) => JSON.parse(m[1])).filter(Boolean))
+  return model.startsWith('gemini-2') ? Math.min(size, 1) : size
+}
+
 // raw: from the usage object as it is.  full: with all that the response counts.
 function price({ url, format, model, usage, tier, text }, timestamp) {
   const provider = findProvider({ providerApiUrl: url })
@@ -30,6 +36,7 @@ function price({ url, format, model, usage, tier, text }, timestamp) {
     return { vendor: provider.id }
   }
   const counts = { ...read(usage), ...(format[1] === 'responses' && toolCalls(text)) }
+  if (groundings(text, model)) counts.web_searches = groundings(text, model)
   if (usage.num_cached_tokens) counts.cache_read_tokens = usage.num_cached_tokens
   // Anthropic's totals cover the iterations of type "message" only.
   const others = (usage.iterations ?? []).filter((i) => i.type !== 'message')

@@ -18,6 +18,7 @@ unit_programs = \
 	tests/unit/common/check_priv \
 	tests/unit/common/check_lines \
 	tests/unit/common/check_quota \
+	tests/unit/common/check_protected \
 	tests/unit/common/check_provider \
 	tests/unit/common/check_receipt \
 	tests/unit/common/check_receipt_formats \

@@ -5,6 +5,7 @@
 #define PAYONCE_CLI_BATCH_JOB_H
 
 #include "cli/batch/row.h"
+#include "cli/money/limits.h"
 
 struct batch_job {
 	int64_t			 vendor_hours;	/* 0: not in vendor batches */
@@ -12,6 +13,7 @@ struct batch_job {
 	char			 max_spend[32];		/* "": none */
 	bool			 drops_max_spend;
 	bool			 is_at_limit;		/* all open rows */
+	bool			 has_named_fees;
 	bool			 has_dedupe;
 	const char		*new_address;
 	char			 key[1025];		/* of the job */
@@ -33,6 +35,8 @@ int	limit_set(struct batch *);
 bool	limit_is_reached(struct batch *, const struct progress *);
 /* If rows wait for a budget's next period, says so and returns true. */
 bool	limit_explain_wait(const struct batch *);
+/* Describes the fees that the amounts leave out; false if there are none. */
+bool	limit_read_fees(const struct batch *, char ret[LIMITS_TEXT_MAX]);
 void	limit_advise(const struct batch *, const struct progress *);
 
 /* server.c */

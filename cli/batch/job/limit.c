@@ -51,7 +51,13 @@ explain_bounds(const struct batch *b, const struct bounds *bounds,
 		    "%s lets more run", money, estimate);
 		note(b, out, text);
 	}
-	if (bounds->weakest == BOUNDS_GUESSED) {
+	if (bounds->weakest == BOUNDS_GUESSED && bounds->has_tools) {
+		note(b, out, "the vendor's tools add fees and tokens, which a "
+		    "quote includes only once it has bills. Under a limit, one "
+		    "row runs at a time until the model has a bill. Then each "
+		    "reserves its maximum or what is left, and the last can "
+		    "exceed the limit");
+	} else if (bounds->weakest == BOUNDS_GUESSED) {
 		(void)snprintf(text, sizeof(text), "the cost of a row is only "
 		    "a guess. Under a limit, one row runs at a time until the "
 		    "model has a bill, and that row can exceed the limit. Then "
@@ -124,6 +130,21 @@ limit_set(struct batch *b)
 		return EXIT_CODE_FAILED;
 	PQclear(res);
 	return 0;
+}
+
+bool
+limit_read_fees(const struct batch *b, char ret[LIMITS_TEXT_MAX])
+{
+	PGresult	*res = db_query(b->cli, "SELECT string_agg(DISTINCT "
+			    "fee, ', ') AS fees FROM payonce.missing_fee WHERE "
+			    "job_id = $1", 1, (const char *[]){ b->job.id });
+	const char	*fees = db_text(res, 0, "fees");
+	const bool	 has_fees = fees != NULL;
+
+	if (has_fees)
+		limits_describe_fees(fees, "row", b->real != NULL, ret);
+	PQclear(res);
+	return has_fees;
 }
 
 /* At a service, an operator may still raise any other budget. */

@@ -57,6 +57,7 @@ survey_row(struct survey *s, struct jtext input)
 		task.model = own;
 	if (provider_bound(s->provider, &task, &bound) != 0)
 		return EXIT_CODE_FAILED;
+	s->ret->has_tools |= bound.has_tools;
 	if ((class = classify(s, &bound)) > s->ret->weakest)
 		s->ret->weakest = class;
 	if (class == BOUNDS_MAXIMUM && (s->ret->maximum[0] == '\0' ||

@@ -18,6 +18,7 @@ enum bounds_class {
 
 struct bounds {
 	bool			has_limit;	/* any hard limit applies */
+	bool			has_tools;	/* that run at the vendor */
 	enum bounds_class	weakest;	/* among the rows */
 	char			maximum[64];	/* the highest such bound */
 };

@@ -86,6 +86,20 @@ is_collected(const struct batch *b)
 	    b->folder.purged == b->job.members;
 }
 
+static void
+warn_of_fees(struct batch *b, size_t *lines)
+{
+	char	 text[LIMITS_TEXT_MAX];
+
+	if (b->job.has_named_fees || !limit_read_fees(b, text))
+		return;
+	b->job.has_named_fees = true;
+	erase(*lines);
+	*lines = 0;
+	term_wrap(b->cli, b->cli->is_json ? stderr : stdout, "warning ",
+	    "        ", text);
+}
+
 /* Counting a large batch takes long, so it is done less often. */
 static int
 watch(struct batch *b, struct collector *c, size_t *lines,
@@ -120,6 +134,7 @@ watch(struct batch *b, struct collector *c, size_t *lines,
 			return EXIT_CODE_FAILED;
 		if (p.open == 0 || p.is_blocked || b->job.stopper[0] != '\0')
 			return 0;
+		warn_of_fees(b, lines);
 		if (!p.awaits_budget)
 			is_explained = cli->is_json;
 		else if (!is_explained && p.in_flight == 0) {
@@ -218,6 +233,7 @@ follow_batch(struct batch *b)
 		memcpy(p.errors, held.errors, sizeof(p.errors));
 	p.refusal = held.refusal;
 	futile_trim(b, &p);
+	warn_of_fees(b, &lines);
 	if (cli->is_json) {
 		print_json(b, &p);
 	} else {

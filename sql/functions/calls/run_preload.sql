@@ -68,6 +68,8 @@ BEGIN
 	END IF;
 	SELECT * INTO a FROM payonce.run_attempt u WHERE (u.attempt, u.job_id) = (p_attempt, p_job);
 	RETURN jsonb_build_object('first_unpriced', coalesce(a.unpriced, '{}'),
+	    'missing_fees', (SELECT string_agg(DISTINCT f.fee, ', ') FROM payonce.missing_fee f
+		WHERE f.job_id = p_job),
 	    'direct_by_vendor', coalesce(a.direct, '{}'),
 	    'direct', (SELECT coalesce(sum(d.value::bigint), 0) FROM jsonb_each(a.direct) d));
 END $$;

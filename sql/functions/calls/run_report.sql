@@ -317,8 +317,12 @@ BEGIN
 	RETURN (SELECT jsonb_build_object('for', CASE WHEN q.error IS NOT NULL
 		THEN 'connection' WHEN q.is_trial THEN 'trial'
 		WHEN q.is_reserved THEN 'reservation' ELSE 'slot' END, 'kind', q.kind, 'error', q.error,
-		'calls', q.calls, 'running', r.calls)
+		'calls', q.calls, 'running', r.calls, 'is_never_billed', EXISTS (
+		    SELECT FROM payonce.bound_caveat s, payonce.generation_task t
+		     WHERE s.kind = q.kind AND s.caveat = payonce.unbilled_caveat()
+		       AND t.id = s.task_id AND t.model = q.model))
 	  FROM (SELECT t.kind, count(*) AS calls,
+		    min(t.model) FILTER (WHERE t.wait_cause = 'trial') AS model,
 		    bool_or(t.reason = 'reserved') AS is_reserved,
 		    bool_or(t.reason = 'reserved' AND t.wait_cause = 'trial') AS is_trial,
 		    max(coalesce(t.detail, t.reason))

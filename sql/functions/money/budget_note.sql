@@ -12,7 +12,7 @@ WITH RECURSIVE buyer AS (
 b AS (
 	SELECT DISTINCT CASE u.by_host WHEN '' THEN 'a customer''s limit'
 		ELSE 'budget ' || u.name END AS title,
-	    u.kind, u.provider, u.per, u.hard IS NOT NULL AS is_hard,
+	    u.kind, u.provider, u.job_id, u.per, u.hard IS NOT NULL AS is_hard,
 	    u.customer IS NOT NULL AS has_customer,
 	    u.by_host IN ('payonce run', 'payonce batch', 'payonce budget') AS is_by_command
 	  FROM payonce.budget u
@@ -39,8 +39,8 @@ SELECT k.kind IS NULL AS is_fault, CASE WHEN k.kind IS NULL
  GROUP BY 1, b.title, c.caveat
 UNION
 SELECT false, format('under a hard limit, one request for %s runs at a time until it has a '
-    'bill, since its cost is only a guess; an estimate for kind %s lets more run (with '
-    '--real-money: --estimate USD)', m.model, k.kind)
+    'bill, since its cost is only a guess; an estimate for kind %s lets more run (in a '
+    'private batch: --estimate USD)', m.model, k.kind)
   FROM payonce.kind k, LATERAL (
 	SELECT k.model WHERE k.has_guessed_bound AND EXISTS (SELECT FROM b
 		WHERE b.is_hard AND NOT b.is_by_command AND k.kind = coalesce(b.kind, k.kind)
@@ -56,6 +56,15 @@ SELECT false, format('under a hard limit, one request for %s runs at a time unti
  WHERE k.estimate IS NULL AND NOT EXISTS (SELECT FROM payonce.spend_day d
 	WHERE d.provider = k.provider AND d.model = m.model AND d.dearest IS NOT NULL
 	  AND hashtext(coalesce(d.model, '')) = hashtext(m.model) OFFSET 0)
+   AND NOT EXISTS (SELECT FROM payonce.missing_fee f
+	WHERE f.provider = k.provider AND f.model = m.model)
+UNION
+SELECT false, format('%s omits the fee for %s of kind %s, which is unknown (e.g. task %s)',
+    b.title, f.fee, f.kind, min(f.task_id))
+  FROM b JOIN payonce.missing_fee f ON f.day >= payonce.period_start(b.per)
+   AND f.kind = coalesce(b.kind, f.kind) AND f.provider = coalesce(b.provider, f.provider)
+   AND (b.job_id IS NULL OR f.job_id = b.job_id)
+ GROUP BY b.title, f.fee, f.kind
 UNION
 SELECT false, format('budget %s omits requests of unknown cost: %s', u.name,
     sum(s.unpriced))

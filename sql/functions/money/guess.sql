@@ -4,23 +4,43 @@
 -- bill, such a request is a "trial", and each limit admits one trial at a time.  After
 -- that, each such request counts with at least the dearest bill.  A trial reserves only
 -- its guess, so other work continues beside it and after it has parked.  reserve()
--- applies these rules, unless a person has stated an amount for the request.
+-- applies these rules, unless the kind or a budget has an estimate.
 
 -- NULL if no task of this model has succeeded with a bill.  The bill of a failure
--- says little, since a vendor may charge one unit for it.
+-- says little, since a vendor may charge one unit for it.  0 if the only amounts lack a
+-- fee (missing_fee.sql).
 CREATE OR REPLACE FUNCTION payonce.dearest_bill(p_provider text, p_model text,
     p_currency text) RETURNS numeric
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 BEGIN
-	RETURN (SELECT d.dearest FROM payonce.spend_day d
+	RETURN coalesce((SELECT d.dearest FROM payonce.spend_day d
 	    WHERE d.provider = p_provider AND d.dearest IS NOT NULL
 	      AND hashtext(coalesce(d.model, '')) = hashtext(coalesce(p_model, ''))
 	      AND d.model IS NOT DISTINCT FROM p_model
 	      AND coalesce(d.currency, 'USD') = coalesce(p_currency, 'USD')
-	    ORDER BY d.dearest DESC LIMIT 1);
+	    ORDER BY d.dearest DESC LIMIT 1), (SELECT 0 FROM payonce.missing_fee f
+	    WHERE f.provider = p_provider AND hashtext(f.model) = hashtext(coalesce(p_model, ''))
+	      AND f.model = coalesce(p_model, '') LIMIT 1));
 END $$;
+
+-- Whether a recent result of this job and model came without a bill, as a transcription
+-- in plain text does.  Waiting for a first bill would then never end.
+CREATE OR REPLACE FUNCTION payonce.came_unbilled(t payonce.generation_task) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN t.job_id IS NOT NULL AND EXISTS (SELECT FROM (
+		SELECT g.model, g.cost_actual FROM payonce.generation_task g
+		WHERE g.job_id = t.job_id AND g.kind = t.kind AND g.status = 'SUCCEEDED'
+		ORDER BY g.id DESC LIMIT 100) r
+	    WHERE r.model IS NOT DISTINCT FROM t.model AND r.cost_actual IS NULL);
+END $$;
+
+-- The caveat of a trial for which no bill is expected.
+CREATE OR REPLACE FUNCTION payonce.unbilled_caveat() RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT 'payonce can only guess the cost, and the vendor states no bill'
+$$;
 
 -- The detail of a task that waits for another trial, by which it is found again.
 CREATE OR REPLACE FUNCTION payonce.trial_detail(b payonce.budget, p_customer text)
@@ -29,8 +49,7 @@ RETURNS text LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
 AS $$
 BEGIN
 	RETURN format('budget %s%s: the cost is only a guess, so one request runs at a time '
-	    'until the model has a bill; to run more, give the kind an estimate (with '
-	    '--real-money: --estimate USD)', b.name,
+	    'until the model has a bill', b.name,
 	    CASE WHEN b.customer IS NOT NULL THEN ' of ' || p_customer END);
 END $$;
 

@@ -156,24 +156,13 @@ BEGIN
 	   AND (n = 1 OR substr(p_model, n - 1, 1) IN ('.', '/')));
 END $$;
 
--- In USD.  is_firm: the request determines the amount.
-CREATE OR REPLACE FUNCTION payonce.list_estimate(p_provider text, p_model text,
-    p_input jsonb, OUT cost numeric, OUT is_firm boolean)
-LANGUAGE plpgsql STABLE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
+-- The lines of a model's entry, last first.
+CREATE OR REPLACE FUNCTION payonce.list_rules(p_provider text, p_model text)
+RETURNS text[] LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	v_model	text COLLATE "C";
 	v_rules	text[];
-	v_line	text;
-	v_word	text;
-	v_key	text;
-	v_value	text;
-	v_given	text;
 BEGIN
-	IF p_provider IS NULL THEN
-		RETURN;
-	END IF;
 	SELECT l.rules INTO v_rules FROM payonce.list_price l
 	 WHERE l.provider = p_provider AND l.model = lower(p_model)
 	   AND l.source < 0;
@@ -186,7 +175,26 @@ BEGIN
 			   AND strpos(v_model, btrim(l.model, '*')) > 0 OFFSET 0) m
 		 WHERE m.match > 0 ORDER BY m.source, m.match DESC, m.place LIMIT 1;
 	END IF;
-	FOREACH v_line IN ARRAY coalesce(v_rules, '{}') LOOP
+	RETURN coalesce(v_rules, '{}');
+END $$;
+
+-- In USD.  is_firm: the request determines the amount.
+CREATE OR REPLACE FUNCTION payonce.list_estimate(p_provider text, p_model text,
+    p_input jsonb, OUT cost numeric, OUT is_firm boolean)
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_line	text;
+	v_word	text;
+	v_key	text;
+	v_value	text;
+	v_given	text;
+BEGIN
+	IF p_provider IS NULL THEN
+		RETURN;
+	END IF;
+	FOREACH v_line IN ARRAY payonce.list_rules(p_provider, p_model) LOOP
 		FOREACH v_word IN ARRAY string_to_array(v_line, ' ') LOOP
 			v_key := split_part(v_word, '=', 1);
 			v_value := substr(v_word, length(v_key) + 2);
@@ -201,6 +209,8 @@ BEGIN
 			ELSIF v_key = 'tokens' AND v_value LIKE '%,%' THEN
 				cost := payonce.token_estimate(string_to_array(
 				    v_value, ',')::numeric[], p_input);
+			ELSIF v_key = 'above' AND v_line LIKE '% tokens=%,%' THEN
+				EXIT WHEN (payonce.input_size(p_input) > v_value::numeric) IS NOT TRUE;
 			ELSE
 				EXIT WHEN v_key IN ('tier', 'above', 'hours', 'days')
 				    OR (v_key = 'from' AND v_value > to_char(

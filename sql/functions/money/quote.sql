@@ -98,6 +98,7 @@ END $$;
 --   listed         list_estimate(), for a model that is not priced by tokens
 --   tokens         of an answer; "longest" is their maximum, and "allowed" their limit
 --   rate_in, rate_out   the prices of a token
+--   long_rates     [size, rate_in, rate_out] for inputs above each size, largest first
 CREATE OR REPLACE FUNCTION payonce.quote_basis(p_kind text, p_model text, p_job bigint)
 RETURNS jsonb
 LANGUAGE plpgsql STABLE SECURITY DEFINER
@@ -131,7 +132,29 @@ BEGIN
 		r.rate_out := 4 * r.rate_in;
 	END IF;
 	RETURN jsonb_strip_nulls(to_jsonb(s) || to_jsonb(r)
-	    || jsonb_build_object('provider', k.provider, 'model', v_model));
+	    || jsonb_build_object('provider', k.provider, 'model', v_model, 'long_rates', (
+		SELECT jsonb_agg(m::numeric[] ORDER BY m[1]::numeric DESC)
+		  FROM unnest(payonce.list_rules(k.provider, v_model)) line,
+		       regexp_match(line, '^above=(\d+) tokens=(.+),(.+)') m
+		 WHERE m IS NOT NULL AND s.currency = 'USD')));
+END $$;
+
+-- The basis as if its sample had been billed at the rates for an input of this size.
+CREATE OR REPLACE FUNCTION payonce.basis_at(p_basis jsonb, p_size numeric) RETURNS jsonb
+LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+	v_short	jsonb := jsonb_build_array(0, p_basis->'rate_in', p_basis->'rate_out');
+	v_path	jsonpath := 'strict $.long_rates[*] ? (@[0] < $size)';
+	v_old	jsonb := coalesce(jsonb_path_query_first(p_basis, v_path,
+		    jsonb_build_object('size', p_basis->'size')), v_short);
+	v_new	jsonb := coalesce(jsonb_path_query_first(p_basis, v_path,
+		    jsonb_build_object('size', p_size)), v_short);
+	v_cost	numeric := (p_basis->'cost')::numeric;
+	v_answer numeric := least(v_cost, (p_basis->'tokens')::numeric * (v_old->2)::numeric);
+BEGIN
+	RETURN p_basis || jsonb_build_object('rate_in', v_new->1, 'rate_out', v_new->2, 'cost',
+	    (v_cost - v_answer) * coalesce((v_new->1)::numeric / nullif((v_old->1)::numeric, 0), 1)
+	    + v_answer * coalesce((v_new->2)::numeric / nullif((v_old->2)::numeric, 0), 1));
 END $$;
 
 -- The answer is expected to be as long as the sample's.  A shorter input costs less in
@@ -177,6 +200,9 @@ DECLARE
 		    coalesce(p_model, (payonce.own_model(p_kind, NULL, p_input)).model), NULL));
 	v_mean	numeric := CASE WHEN p_input IS NOT NULL THEN (b->'cost')::numeric END;
 BEGIN
+	IF b ?& '{long_rates,rate_in}' THEN
+		b := payonce.basis_at(b, payonce.input_size(p_input));
+	END IF;
 	IF v_mean IS NOT NULL THEN
 		IF p_input ? 'file' THEN
 			cost := v_mean * payonce.document_size(p_input) / (b->'documents')::numeric;

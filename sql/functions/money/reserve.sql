@@ -312,8 +312,11 @@ END $$;
 -- Later requests count it at its maximum, so only the last can pass the limit.
 --
 -- A change with a guess and a caveat has a guessed bound (guess.sql).  Without the
--- caveat, its bound is the model's documented maximum.  Where a person has stated an
--- amount, the guess is an ordinary approximate bound in both cases.
+-- caveat, its bound is the model's documented maximum.  Where the kind or a budget has an
+-- estimate, the guess is an ordinary approximate bound in both cases.
+--
+-- A run's --estimate covers all of its models, so it says little about any one.  It only
+-- raises the reservation, and ends the wait for a bill that will not come.
 CREATE OR REPLACE FUNCTION payonce.reserve(p_host text, p_changes payonce.change[],
     OUT refused bigint[], OUT reserved jsonb)
 LANGUAGE plpgsql SECURITY DEFINER
@@ -332,6 +335,7 @@ DECLARE
 	v_usual		numeric;
 	v_is_guess	boolean;
 	v_dearest	numeric;
+	v_stated	numeric;	-- a run's --estimate
 	v_money		text;
 	v_customer	text;
 	v_key		text;
@@ -364,9 +368,6 @@ BEGIN
 		v_budgets := ARRAY(SELECT u FROM payonce.budgets_of(t) u);
 		CONTINUE WHEN cardinality(v_budgets) = 0;
 
-		IF m.cost IS NULL AND t.job_id IS NOT NULL THEN
-			m.cost := payonce.run_estimate(t.id);
-		END IF;
 		v_is_guess := false;
 		v_dearest := NULL;
 		IF m.guess IS NOT NULL OR m.bound IS NULL THEN
@@ -393,14 +394,22 @@ BEGIN
 		    CASE WHEN m.bound_in = v_money THEN m.bound END,
 		    CASE WHEN m.bound IS NULL OR (m.caveat IS NOT NULL
 			AND m.most IS NULL) THEN v_average END);
-		IF v_is_guess AND v_need IS NOT NULL THEN
+		v_stated := CASE WHEN t.job_id IS NOT NULL AND v_money = 'USD'
+		    AND m.is_quoted IS NOT TRUE THEN payonce.run_estimate(t.id) END;
+		IF v_is_guess AND coalesce(v_need, v_stated) IS NOT NULL THEN
 			-- Without a bound, v_need is the average of the model's bills.
 			v_dearest := greatest(payonce.dearest_bill(t.provider, t.model, v_money),
 			    CASE WHEN m.bound IS NULL THEN v_need END);
 			v_need := greatest(v_need, CASE WHEN m.most IS NULL THEN v_dearest END);
 			-- A request with a maximum is an ordinary open one after the first bill.
 			v_is_guess := m.most IS NULL OR v_dearest IS NULL;
+			IF v_dearest IS NULL
+			    AND (m.is_never_billed IS TRUE OR payonce.came_unbilled(t)) THEN
+				v_is_guess := v_stated IS NULL;
+				m.caveat := payonce.unbilled_caveat();
+			END IF;
 		END IF;
+		v_need := greatest(v_need, v_stated);
 		IF v_need IS NULL THEN
 			SELECT f.estimate, coalesce(f.currency, v_money)
 			  INTO v_need, v_money FROM (SELECT) one

@@ -21,7 +21,7 @@ ACTIONS = {}
 # Actions that payonce does not pass yet.  They run only if they are named.
 SWITCHED_OFF = set()
 # t_reruns.sh names these.  Among the defaults they would change the story of each seed.
-NAMED_ONLY = {"full-pace", "edit-turn", "edit-document", "free-failure", "hopeless"}
+NAMED_ONLY = {"full-pace", "edit-turn", "edit-document", "free-failure", "hopeless", "searches"}
 
 
 def action(*traits):
@@ -470,6 +470,16 @@ def open_requests(user):
         side.options += ["--max-spend", "0.10", "--set", "store=false"]
         lose_submit(user, {})
         user.finish()
+
+
+@action("batch")
+def searches(user):
+    """Rows look things up on the web under a limit, and the vendor charges for each search."""
+    for flow, tool in ("half-gemini", '{"googleSearch": {}}'), ("half-anthropic", '{"type": "web_search_20250305"}'):
+        with other_project(user, flow[5:], facts=FLOWS[flow][1:]) as side:
+            side.options += ["--max-spend", "0.05", "--set", f"tools=[{tool}]"]
+            user.repeat()
+            user.finish()
 
 
 @action("batch")

@@ -4,7 +4,7 @@ It serves chat and vendor batches as OpenAI, Anthropic and Gemini do, the jobs o
 and background responses as OpenAI does, whose streams break after the first event.
 A request names its tag after "row:", and each answer names the tag and the number of its charge.
 
-It is harsh: it bills the most that a request allows, and forget() drops finished jobs and background
+It is harsh: it bills the most that a request allows, also for its tools, and forget() drops finished jobs and background
 responses.  Vendor batches and stored chat completions stay, as they do for weeks at real vendors.
 """
 
@@ -37,6 +37,8 @@ MOST_TOKENS = {"gpt-4o": 16384, "gemini-2.5-flash": 65536}
 # The vendor counts five input tokens, and one more for each FILLER, at these prices.
 FILLER = "rule "
 INPUT_PRICES = {"gpt-4o": 2.5e-6, "claude-sonnet-4-5": 3e-6, "gemini-2.5-flash": 0.3e-6}
+# A request with tools gets two searches, which have no discount.  Gemini 2.5 bills them as one.
+SEARCH_FEES = {"claude-sonnet-4-5": 0.02, "gemini-2.5-flash": 0.035}
 PAGE = "<!DOCTYPE html><html><body>Welcome to the guest network</body></html>"
 STEPS = {
     "portal": r"\w+ /portal",
@@ -234,24 +236,28 @@ class Vendor(Server):
                          is_open=self.is_slow,
                          is_reachable=is_findable or not ("submit" in self.troubles or is_hung))
 
-    def charge(self, order, tag, tokens_in=5, tokens_out=TOKENS):
+    def charge(self, order, tag, tokens_in=5, tokens_out=TOKENS, fee=0):
         answer = f"answer to {tag} #{next(self.numbers)}"
         price = PRICES[order.model] * tokens_out / TOKENS + tokens_in * INPUT_PRICES.get(order.model, 0)
         self.history.add("charge", order=order.id, tag=tag, answer=answer, server=self.name,
-                         is_open=tokens_out != TOKENS or order.model in jobs.OPEN,
-                         price=price / (2 if order.batch else 1))
+                         is_open=tokens_out != TOKENS or order.model in jobs.OPEN or fee > 0,
+                         price=price / (2 if order.batch else 1) + fee)
         return answer
 
     def speak(self, order, path, tag, request):
         tokens_in, tokens_out = 5 + json.dumps(request).count(FILLER), longest_answer(order.model, request)
-        response = respond(path, self.charge(order, tag, tokens_in, tokens_out), "", 0) | {"model": order.model}
+        fee = SEARCH_FEES[order.model] if request.get("tools") else 0
+        response = respond(path, self.charge(order, tag, tokens_in, tokens_out, fee), "", 0) | {"model": order.model}
         if tag.startswith("large"):
             response["padding"] = "x" * (8 << 20)
         if path.endswith("/chat/completions"):
             return response | {"id": order.id, "metadata": order.request.get("metadata"),
                                "usage": {"prompt_tokens": tokens_in, "completion_tokens": tokens_out}}
         if path.endswith("/messages"):
-            return response | {"usage": {"input_tokens": tokens_in, "output_tokens": tokens_out}}
+            return response | {"usage": {"input_tokens": tokens_in, "output_tokens": tokens_out,
+                                         "server_tool_use": {"web_search_requests": 2 if fee else 0}}}
+        if fee:
+            response["candidates"][0]["groundingMetadata"] = {"webSearchQueries": ["one", "two"]}
         return response | {"usageMetadata": {"promptTokenCount": tokens_in, "candidatesTokenCount": tokens_out}}
 
     def answer_row(self, path, request, batch):

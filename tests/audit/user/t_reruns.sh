@@ -2,5 +2,6 @@
 # t_reruns.sh - the user's actions that no default story has, beside two others.
 set -e
 "${srcdir:-.}/tests/audit/user/run" --flows chat --actions hopeless 1 2
+"${srcdir:-.}/tests/audit/user/run" --flows chat --actions searches --length 1 1
 exec "${srcdir:-.}/tests/audit/user/run" --flows chat,run --length 5 --actions \
 	full-pace,edit-turn,edit-document,free-failure,interrupt,late-list 1 2
