@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -19,6 +20,7 @@
 enum { ECHO_MS = 200 };
 
 static volatile sig_atomic_t	 signals, is_terminated;
+static bool			 is_wrapped;	/* by container/payonce */
 
 void
 wait_note_signal(int sig)
@@ -27,6 +29,9 @@ wait_note_signal(int sig)
 
 	is_terminated |= sig == SIGTERM;
 	if (signals > 0 && mono_diff_ms(mono_now(), counted_at) < ECHO_MS)
+		return;
+	/* The wrapper's watcher adds a SIGTERM, which must end no wait. */
+	if (signals > 0 && is_wrapped && sig != SIGINT)
 		return;
 	counted_at = mono_now();
 	signals++;
@@ -65,6 +70,7 @@ wait_catch_signals(void)
 {
 	struct sigaction	 sa, old;
 
+	is_wrapped = getenv("PAYONCE_CONTAINER") != NULL;
 	memset(&sa, 0, sizeof(sa));
 	sa.sa_handler = wait_note_signal; /* no SA_RESTART: poll(2) returns */
 	(void)sigfillset(&sa.sa_mask);

@@ -11,7 +11,8 @@
  *
  * The record has a line each for the pid, the machine, the host name, the PID
  * namespace, a random token and the counter.  Release 0.7 writes the first
- * three, and earlier ones write none.
+ * three, and earlier ones write none.  Under the image's wrapper, a seventh
+ * line has the container's name.
  */
 #include "cli/instance/claim.h"
 
@@ -80,16 +81,17 @@ static void
 parse(const char *text, struct claim *ret)
 {
 	char		 copy[CLAIM_MAX], *next = copy;
-	const char	*line[6];
+	const char	*line[7];
 
 	(void)strlcpy(copy, text, sizeof(copy));
-	for (size_t i = 0; i < 6; i++)
+	for (size_t i = 0; i < 7; i++)
 		line[i] = next != NULL ? strsep(&next, "\n") : "";
 	ret->pid = num_take(&line[0]);
 	ret->is_foreign = strcmp(line[1], holder_machine()) != 0 ||
 	    (line[3][0] != '\0' &&
 	    (unsigned long long)num_take(&line[3]) != pid_namespace());
 	(void)strlcpy(ret->host, line[2], sizeof(ret->host));
+	(void)strlcpy(ret->container, line[6], sizeof(ret->container));
 	ret->beat = line[5][0] != '\0' ? num_take(&line[5]) : -1;
 }
 
@@ -173,6 +175,7 @@ static int
 create(const struct site *s)
 {
 	char	 host[HOST_NAME_MAX + 1] = "";
+	char	*container = getenv("PAYONCE_CONTAINER");
 	int	 error = 0, fd = openat(own.dir, CLAIM_FILE, O_WRONLY |
 		    O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
@@ -180,7 +183,8 @@ create(const struct site *s)
 	(void)snprintf(own.head, sizeof(own.head), "%ld\n%s\n%s\n%llu\n"
 	    "%08x%08x\n", (long)getpid(), holder_machine(), host,
 	    pid_namespace(), arc4random(), arc4random());
-	if (fd == -1 || dprintf(fd, "%s%012d\n", own.head, 0) < 0)
+	if (fd == -1 || dprintf(fd, "%s%012d\n%.127s", own.head, 0,
+	    container != NULL ? container : "") < 0)
 		error = errno;
 	else if (ftruncate(s->lock_fd, 0) == 0)
 		(void)dprintf(s->lock_fd, "%ld\n", (long)getpid());

@@ -17,6 +17,7 @@ struct claim {
 	long long	 beat;		/* -1: its writer never refreshes it */
 	bool		 is_foreign;	/* of another host or container */
 	char		 host[HOST_NAME_MAX + 1];
+	char		 container[128];	/* its name, or "" */
 };
 
 /* The site's lock must be held.  0, or an exit code after saying why not. */

@@ -6,7 +6,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -143,6 +145,20 @@ holder_find(const char *state, char ret_host[HOST_NAME_MAX + 1])
 	    HOLDER_UNKNOWN;
 }
 
+/* The record may come from anyone, so only a plain name enters the command. */
+static void
+advise_stop(const char *state)
+{
+	const char	*engine = getenv("PAYONCE_ENGINE");
+	struct claim	 c;
+
+	if (claim_read(state, &c) && fnmatch("[[:alnum:]]*([[:alnum:]_.-])",
+	    c.container, FNM_EXTMATCH) == 0)
+		(void)fprintf(stderr, "  This stops that container, once it "
+		    "has saved what it has paid for:\n    %s stop %s\n",
+		    engine != NULL ? engine : "docker", c.container);
+}
+
 int
 holder_refuse_host(const struct cli *cli, const char *state, const char *host)
 {
@@ -151,6 +167,7 @@ holder_refuse_host(const struct cli *cli, const char *state, const char *host)
 	cli_fail(cli, "run this command there, or let that end. "
 	    SITE_OTHER_STATE, "%s is in use by another host or container, %s",
 	    state, shown != NULL ? shown : "");
+	advise_stop(state);
 	mem_free(shown);
 	return EXIT_CODE_FAILED;
 }

@@ -154,7 +154,7 @@ become_keeper(const char *state, int ready_fd)
 {
 	static const char *const kept[] = { "PATH=", "TZ=", "LD_LIBRARY_PATH=",
 	    "PAYONCE_PG_BIN=", "PAYONCE_LIBEXEC=", "ASAN_OPTIONS=",
-	    "LSAN_OPTIONS=", "UBSAN_OPTIONS=" };
+	    "LSAN_OPTIONS=", "UBSAN_OPTIONS=", "PAYONCE_CONTAINER=" };
 	char		**to = environ, self[PATH_MAX];
 	sigset_t	  none;
 

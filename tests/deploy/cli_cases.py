@@ -80,6 +80,7 @@ def setUpModule():
     (TOP / "engine/link").mkdir(parents=True)
     ENV = {name: value for name, value in os.environ.items() if name.startswith(("IMAGE_", "RUNSC"))}
     ENV |= {"PATH": f"{TOP}:{HERE.parents[1]}/container:{os.environ['PATH']}", "ENGINE_DIR": f"{TOP}/engine",
+            "PAYONCE_ENGINE": f"{TOP}/docker",
             "OPENAI_API_KEY": KEY, "OPENAI_BASE_URL": f"http://{'127.0.0.1' if 'RUNSC' in ENV else HOST}:8000/openai/v1"}
     for command in (["chroot", ENV["IMAGE_ROOT"], "/usr/libexec/payonce/payonce-mock", "-p", "8000", "-k", KEY],
                     ["socat", f"TCP-LISTEN:8000,bind={HOST},fork", "TCP:127.0.0.1:8000"],

@@ -22,16 +22,16 @@ def parse(words):
     parser = argparse.ArgumentParser(allow_abbrev=False)
     for name in ("rm", "interactive", "tty", "read-only"):
         parser.add_argument(f"--{name}", action="store_true")
-    for name in ("pull", "security-opt", "stop-timeout", "user", "workdir", "hostname", "name", "network"):
+    for name in ("pull", "label", "stop-timeout", "user", "workdir", "hostname", "name", "network"):
         parser.add_argument(f"--{name}")
-    for name in ("volume", "mount", "env", "publish"):
+    for name in ("volume", "mount", "env", "publish", "security-opt"):
         parser.add_argument(f"--{name}", action="append", default=[])
     parser.add_argument("rest", nargs=argparse.REMAINDER)
     assert words[0] == "run", words
     options = parser.parse_args(words[1:])
-    assert not (options.hostname and options.network), "Docker refuses these together"
+    assert not (options.hostname and "container:" in (options.network or "")), "Docker refuses these together"
     options.image, *options.command = words[-len(options.rest):]
-    options.binds = [dict(field.split("=", 1) for field in next(csv.reader([m]))) for m in options.mount]
+    options.binds = [dict(field.partition("=")[::2] for field in next(csv.reader([m]))) for m in options.mount]
     return options
 
 
@@ -110,6 +110,10 @@ def under_gvisor(options, image, mounts, process, top):
 
 
 def main():
+    if sys.argv[1] != "run":  # Of the wrapper's questions, only that about the sandbox gets a yes.
+        is_running = "{{.State.Running}}" in sys.argv and Path("/run/netns", sys.argv[-1]).exists()
+        print(json.dumps(is_running))
+        return int(not is_running)
     options = parse(sys.argv[1:])
     image, top = Path(os.environ["IMAGE_ROOT"]), Path(os.environ["ENGINE_DIR"])
     config = json.loads(os.environ["IMAGE_CONFIG"])

@@ -42,8 +42,6 @@ def build(context, work):
             origin = work / flags["--from"] if "--from" in flags else context
             target = f"{root}{cwd / words[-1]}"
             run("sh", "-c", f'cp -a ./{words[-2]} "$0"', target, cwd=origin)
-            if "--chmod" in flags:
-                run("chmod", flags["--chmod"], target)
         elif verb == "RUN":
             run(IN_ROOT, root, "env", "-C", cwd, "sh", "-c", text, stdin=subprocess.DEVNULL)
         else:

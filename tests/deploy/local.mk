@@ -1,5 +1,7 @@
 # tests/deploy: see README.md
 CI_TESTS += tests/deploy/t_container.sh tests/deploy/t_wrapper.py
+CI_TESTS += tests/deploy/t_client.py
+FULL_TESTS += tests/deploy/t_tutorial_wrapper.py
 EXTRA_PROGRAMS += tests/deploy/refused
 tests_deploy_refused_SOURCES = tests/deploy/refused.c
 tests_deploy_refused_LDADD = $(LIBS_WORKER)
@@ -9,6 +11,7 @@ EXTRA_DIST += \
 	tests/deploy/cli-image \
 	tests/deploy/cli_cases.py \
 	tests/deploy/container.py \
+	tests/deploy/daemon.py \
 	tests/deploy/debian \
 	tests/deploy/engine.py \
 	tests/deploy/image.py \
@@ -16,5 +19,7 @@ EXTRA_DIST += \
 	tests/deploy/powershell.py \
 	tests/deploy/systemd \
 	tests/deploy/systemd-guest.sh \
+	tests/deploy/t_client.py \
 	tests/deploy/t_container.sh \
+	tests/deploy/t_tutorial_wrapper.py \
 	tests/deploy/t_wrapper.py

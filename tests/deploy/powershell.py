@@ -1,11 +1,13 @@
-"""container/payonce.ps1 in PowerShell for Linux, with an engine that records its arguments."""
+"""container/payonce.ps1 in PowerShell for Linux, with an engine that records its arguments, and with Docker's client."""
 
 import base64
+import shutil
 import sys
 import unittest
 
 sys.dont_write_bytecode = True
 
+import t_client  # noqa: E402
 from engine import parse  # noqa: E402
 from t_wrapper import SOURCE, BothWrappers, Case  # noqa: E402
 
@@ -39,5 +41,24 @@ class PowerShell(BothWrappers, Case):
         self.assertEqual((options.command, options.workdir, options.hostname), (words, str(self.home), "payonce"))
 
 
+class WithClient(t_client.BothWrappers, t_client.Case):
+    def setUp(self):
+        super().setUp()
+        (self.bin / "payonce").unlink()
+        self.h.environment |= {"PATH": f"{self.h.environment['PATH']}:{shutil.which('pwsh').removesuffix('/pwsh')}",
+                               "POWERSHELL_TELEMETRY_OPTOUT": 1, "POWERSHELL_UPDATECHECK": "Off", "TERM": "dumb"}
+
+    def start(self, line, **variables):
+        return self.h.start("pwsh", "-NoProfile", "-Command", f"{line}; exit $LASTEXITCODE", **variables)
+
+    def test_redirections_and_pipes(self):
+        self.echo_instead()
+        bare = "payonce a", "function f { payonce a }; if (1) { f }"
+        others = "payonce a >file", "$x = payonce a", "'ü', 'b' | payonce cat >>file", "f >>file", "(payonce a).Length"
+        self.h.write("job.ps1", "\n".join(bare + others))
+        self.assertEqual(self.on_terminal("pwsh -NoProfile -File job.ps1"), [True] * len(bare) + [False] * len(others))
+        self.assertEqual((self.h.dir / "file").read_text().split(), ["out", "out", "ü", "b", "out"])
+
+
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(warnings="ignore")

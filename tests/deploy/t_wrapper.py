@@ -6,6 +6,7 @@ import json
 import os
 import re
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -18,6 +19,11 @@ from engine import parse  # noqa: E402
 
 SOURCE = Path(__file__).resolve().parents[2]
 RECORDER = f"#!{sys.executable} -IS\nimport json, sys\nprint(json.dumps(sys.argv[1:]))\nsys.exit(7)\n"
+# It answers the one question that TRUE names.
+ENGINE = """#!/bin/sh
+[ "$1" != run ] || exec payonce "$@"
+case $* in *"{{${TRUE-}}}"*) echo true;; *) exit 1;; esac
+"""
 WORDS = ["run", "a b", "", "--set", '{"x": "ü|*"}', "--", "sh", "-c", "echo '$HOME'\n", "--", "console"]
 
 
@@ -27,9 +33,9 @@ class Case(unittest.TestCase):
         self.top = Path(self.enterContext(tempfile.TemporaryDirectory(dir="/tmp"))).resolve()
         self.home = self.top / 'my "a", b: $c'
         self.home.mkdir()
-        for name in ("docker", "payonce"):
-            self.install(name, RECORDER)
-        self.env = {"PATH": f"{self.top}:{os.environ['PATH']}"}
+        self.install("docker", ENGINE)
+        self.install("payonce", RECORDER)
+        self.env = {"PATH": f"{self.top}:{os.environ['PATH']}", "PAYONCE_ENGINE": f"{self.top}/docker"}
 
     def install(self, name, text):
         (self.top / name).write_text(text)
@@ -51,7 +57,7 @@ class BothWrappers:
                  for name in re.findall(r"\b[A-Z]+_[A-Z_]+\b", re.sub("#.*", "", section))}
         self.assertGreater(names, {"OPENAI_API_KEY", "OPENAI_BASE_URL", "FAL_KEY"})
         options = self.wrap("cost", GITHUB_TOKEN="secret", **dict.fromkeys(names, "secret\nX_API_KEY=1"))
-        self.assertEqual(set(options.env), names | {"PAYONCE_PORTS="})
+        self.assertEqual({name for name in options.env if not name.startswith("PAYONCE_")}, names)
         self.assertNotIn("secret", repr(options))
 
     def test_ports_are_on_loopback(self):
@@ -60,8 +66,22 @@ class BothWrappers:
         sandbox = self.wrap("sandbox", "/tmp/payonce", PAYONCE_CONF="/tmp/payonce/payonce.conf")
         self.assertEqual(sandbox.publish, ["127.0.0.1:8790:18790", "127.0.0.1:8791:18791"])
         self.assertIn("PAYONCE_PORTS=8790 8791", sandbox.env)
-        self.assertEqual(self.wrap("list", PAYONCE_CONF="/tmp/payonce/payonce.conf").network,
+        self.assertEqual(self.wrap("list", PAYONCE_CONF="/tmp/payonce/payonce.conf", TRUE=".State.Running").network,
                          f"container:{sandbox.name}")
+        self.assertIsNone(self.wrap("list", PAYONCE_CONF="/tmp/payonce/payonce.conf").network)
+        self.assertIn("PAYONCE_PORTS=", self.wrap("console", PAYONCE_OPTIONS="--network=host").env)
+
+    def test_rootless_podman_with_selinux(self):
+        self.install("id", "#!/bin/sh\necho 501\n")
+        self.assertNotEqual(self.wrap("cost").user, "0:0")
+        options = self.wrap("cost", TRUE=".Host.Security.Rootless")
+        self.assertEqual((options.user, options.security_opt), ("0:0", ["no-new-privileges", "label=disable"]))
+
+    def test_certificates(self):
+        (self.top / "our ca.pem").touch()
+        options = self.wrap("cost", SSL_CERT_FILE=f"{self.top}/our ca.pem", CURL_CA_BUNDLE="missing")
+        self.assertLessEqual({"SSL_CERT_FILE=/certificates/SSL_CERT_FILE", "CURL_CA_BUNDLE"}, set(options.env))
+        self.assertRegex(str(options.mount + options.volume), r"our ca.pem\W+(target=)?/certificates/SSL_CERT_FILE\W+r(eadonly|o)")
 
     def test_own_image_and_options(self):
         options = self.wrap("cost", PAYONCE_IMAGE="mine", PAYONCE_OPTIONS="--env MODEL --user 0:0")
@@ -79,6 +99,20 @@ class Wrapper(BothWrappers, Case):
         self.assertEqual((options.workdir, options.hostname, options.user, options.command, options.tty),
                          (str(self.home), "payonce", f"{os.getuid()}:{os.getgid()}", WORDS, False))
         self.assertIn("payonce-state:/state", options.volume)
+
+    def test_git_bash_agrees_with_powershell(self):
+        self.install("uname", "#!/bin/sh\necho MINGW64_NT-10.0\n")
+        self.install("docker", ENGINE.replace("\n", '\n: "${MSYS_NO_PATHCONV:?}"\n', 1))
+        for outside, inside in ("C:/Users/me", "/Users/me"), ("D:/my data", "/mnt/d/my data"):
+            self.install("cygpath", f"#!/bin/sh\necho {outside}\n")
+            options = self.wrap("batch", f"--out={self.home}/o", "/v1/x")
+            self.assertEqual((options.binds, options.workdir, options.user, options.command), (
+                [{"type": "bind", "source": outside, "target": inside}], inside, "10001:10001",
+                ["batch", f"--out={inside}/o", "/v1/x"]))
+
+    def test_sudo_keeps_the_user_id(self):
+        self.install("id", "#!/bin/sh\necho 0\n")
+        self.assertEqual(self.wrap("cost", SUDO_UID="501", SUDO_GID="20").user, "501:20")
 
     def test_system_folder_is_refused(self):
         for folder in ("/", "/etc", "/usr/bin"):
@@ -102,6 +136,16 @@ class Entry(Case):
             self.assertIn("nothing was sent", self.call(*self.ENTRY, "batch", "m", "a.csv", *out, status=2))
         self.call(*self.ENTRY, "batch", "m", "a.csv", "--out", self.home / "x/y")
         self.call(*self.ENTRY, "run", "batch", "--", "program", "--out", "/x")
+
+    def test_a_proxy_on_loopback_must_be_reachable(self):
+        with socket.socket() as proxy:
+            proxy.bind(("127.0.0.1", 0))
+            url = f"http://me:secret@127.0.0.1:{proxy.getsockname()[1]}"
+            refusal = self.call(*self.ENTRY, "batch", status=2, HTTPS_PROXY=url)
+            self.assertEqual(("--network host" in refusal, "secret" in refusal), (True, False))
+            self.call(*self.ENTRY, "cost", HTTPS_PROXY=url)
+            proxy.listen()
+            self.call(*self.ENTRY, "batch", HTTPS_PROXY=url)
 
     def test_signal_is_forwarded(self):
         self.install("payonce", "#!/bin/sh\nkill -TERM $PPID\nexec sleep 60\n")

@@ -372,9 +372,23 @@ class EnvFile(Case):
             self.assertEqual((cause in err, "secret" in err), (True, False))
         self.assertIn("No such file", payonce("models", "--env-file", "none", status=1)[1])
 
+    def test_no_line_is_lost_in_silence(self):
+        """A key that differs from the exported one gets a warning, so silence shows its value."""
+        words = "kling-v2-5-turbo", "--env-file", ".env"
+        for text in ('D="C:\\out\\"\r\nKEY="a"\r\n', "D='C:\\' # dir\nKEY=a\nC='#fff'", 'A="open\nKEY="a"', "A=1\rKEY=a\r",
+                     "A=1\n" * 5000 + "KEY=a", "KEY=${NONE:-a}", "A=\nKEY=${A:-${NONE:-a}}", "A=a\nB=${A}\nKEY=${B:-b}"):
+            with self.subTest(text[-40:]):
+                self.dotenv(text.replace("KEY", "KLINGAI_API_KEY"))
+                self.assertTrue(models(*words)[0]["has_key"])
+                self.assertEqual(payonce("models", *words, KLINGAI_API_KEY="a")[1], "")
+        for text in "set URL=secret", "$env:URL = 'secret'", "URL: secret", 'A="x\nURL=secret\nB=5"', 'A="x" URL=secret':
+            self.dotenv("# OPENAI_BASE_URL=old\n" + text.replace("URL", "OPENAI_BASE_URL"))
+            _, err = payonce("models", *words)
+            self.assertEqual((err.count("not read"), "line 2: OPENAI_BASE_URL is" in err, "secret" in err), (1, True, False), err)
+
     def test_random_files(self):
         rng = random.Random(1)
-        pieces = ["FAL_KEY", "OPENAI_BASE_URL", "export ", "=", "=", " ", '"', "'", "\\", "\n", "\n", "#", "${", "}", "é", "a"]
+        pieces = ["FAL_KEY", "OPENAI_BASE_URL", "export ", "=", "=", " ", '"', "'", "\\", "\n", "\n", "#", "${", ":-", "}", "é", "a"]
         for _ in range(25):
             self.dotenv("".join(rng.choices(pieces, k=rng.randrange(200))))
             process = site.payonce("models", "sd3", "--env-file", ".env", keys=())

@@ -1,0 +1,51 @@
+#!/usr/bin/python3 -B
+"""Follows doc/TUTORIAL.md through container/payonce, apart from the steps that differ there."""
+
+import os
+import pathlib
+import re
+import sys
+import unittest
+
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "runs"))
+
+import t_client  # noqa: E402
+import t_tutorial as tutorial  # noqa: E402
+from harness import processes, testcase  # noqa: E402
+
+
+class Tutorial(t_client.Case):
+    def test_steps(self):
+        h, python, output = self.h, os.environ.get("PAYONCE_SDK_PYTHON", ""), ""
+        testcase.need(os.access(python, os.X_OK), "PAYONCE_SDK_PYTHON names no Python")
+        self.daemon.image |= {"PATH": f"{pathlib.Path(python).parent}:{self.daemon.image['PATH']}", "PYTHONUNBUFFERED": 1}
+        tutorial.Artist.employ(h)
+        h.write("fal.conf", tutorial.FAL.format(url=h.till.url, host=h.till.host))
+        for name in "download", "stories":
+            processes.directory(h.dir / name)
+        terminal = tutorial.Terminal(h, python)
+        terminal.type(f"{tutorial.BATCHES}PATH={self.bin}:$PATH; cd ~/stories\n")
+        page = re.sub(r"(?ms)^## [14]\. .*?(?=^## )", "", tutorial.PAGE.read_text())
+        for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", page):
+            if language == "python":
+                h.write("stories/stories.py", block)
+            elif language == "text":
+                tutorial.expect(block, output)
+            else:
+                # The client would read the commands that follow.
+                output, status = terminal.type(f"{{ {block}}} </dev/null\n")
+                print(block + output, flush=True)
+                self.assertEqual(status, 0)
+                if "kill -9" in block:
+                    processes.wait(program_has_ended(self.boxes[-1]), "the program to end")
+                    h.till.gate.set()
+                    processes.wait(self.boxes[-1].ended.is_set, "the container to end")
+        self.assertEqual([animal for animal, *_ in h.till.bill], ["fox", "owl", "elk"])
+        tutorial.check_media(h)
+
+
+def program_has_ended(box):
+    return lambda: not any(process.title.startswith("python stories.py") for process in processes.family({box.process.pid}))
+
+
+unittest.main(warnings="ignore")
