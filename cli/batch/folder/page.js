@@ -11,6 +11,9 @@ const choices = new Map();
 const version = document.currentScript?.dataset.version;
 const storageKey = `payonce ${location.pathname}`;
 const groupSize = rows[0]?.parentElement?.childElementCount ?? 0;
+const sections = [...document.querySelectorAll("section")];
+// With thousands of rows in the document, each change of the address takes seconds.
+const isLong = sections.length > 5;
 let shown = rows;
 /** @type {HTMLElement | null} */
 let opened = null;
@@ -70,7 +73,8 @@ function choose(input) {
 		return;
 	const row = /** @type {HTMLElement} */ (input.closest("article"));
 	const isNew = input.closest(".new") !== null;
-	input.checked = true;
+	for (const other of row.querySelectorAll("input"))
+		other.checked = other === input;
 	row.querySelector(".chosen")?.classList.remove("chosen");
 	row.querySelector(".mark")?.setAttribute("aria-pressed", String(isNew));
 	row.classList.toggle("changed", !input.defaultChecked);
@@ -110,10 +114,43 @@ function toggleNewTake(row) {
 	saveChoices();
 }
 
+/**
+ * Puts a group of the shown rows into the document.
+ * @param {number} n
+ */
+function fill(n) {
+	const section = sections[n], group = shown.slice(n * groupSize, (n + 1) * groupSize);
+	if (group.length !== section.childElementCount || group.some((row, i) => row !== section.children[i]))
+		section.replaceChildren(...group);
+	section.style.height = "";
+}
+
+/** @param {HTMLElement | null | undefined} row */
+function attach(row) {
+	if (row && !row.isConnected)
+		fill(Math.floor(shown.indexOf(row) / groupSize));
+}
+
+/** @param {IntersectionObserverEntry} entry */
+function loadGroup({ target, isIntersecting, boundingClientRect }) {
+	const n = sections.findIndex((section) => section === target);
+	if (isIntersecting)
+		fill(n);
+	else if (!opened && target.firstChild && !target.contains(document.activeElement)) {
+		sections[n].style.height = `${boundingClientRect.height}px`;
+		target.replaceChildren();
+	}
+}
+
+const groups = new IntersectionObserver((entries) => entries.forEach(loadGroup), { rootMargin: "100%" });
+
 // The address names the open row, so the Back button closes it.
 function route() {
 	const last = opened;
 	opened = shown.find((row) => `#${row.id}` === location.hash) ?? null;
+	attach(opened);
+	if (opened && !opened.matches(":target"))
+		location.replace(location.hash);
 	last?.parentElement?.classList.remove("open");
 	for (const player of document.querySelectorAll("video, audio"))
 		/** @type {HTMLMediaElement} */ (player).pause();
@@ -143,6 +180,7 @@ function closeRow() {
  */
 function move(row, distance) {
 	const next = shown[row ? shown.indexOf(row) + distance : 0];
+	attach(next);
 	if (next && opened) {
 		location.replace(`#${next.id}`);
 		route();
@@ -205,18 +243,19 @@ const filters = {
 function filter() {
 	const text = byId("search").value.trim().toLowerCase();
 	const matches = filters[byId("filter").value];
-	const sections = [...document.querySelectorAll("section")];
 	for (const row of rows)
 		row.hidden = !matches(row) ||
 		    (text !== "" && !row.firstElementChild?.textContent?.toLowerCase().includes(text));
 	shown = rows.filter((row) => !row.hidden);
-	// The rows move up into the first groups, so that the grid has no gaps.
+	groups.disconnect();
 	sections.forEach((section, n) => {
-		const group = shown.slice(n * groupSize, (n + 1) * groupSize);
-		if (group.length !== section.childElementCount || group.some((row, i) => row !== section.children[i]))
-			section.replaceChildren(...group);
-		section.hidden = group.length === 0;
-		section.style.setProperty("--rows", String(group.length));
+		section.hidden = n * groupSize >= shown.length;
+		section.style.cssText = `--rows: ${Math.min(groupSize, shown.length - n * groupSize)}`;
+		if (isLong && n > 0) {
+			section.replaceChildren();
+			groups.observe(section);
+		} else
+			fill(n);
 	});
 	byId("shown").textContent = shown.length === rows.length ? "" : `${shown.length} of ${rows.length} rows`;
 }
