@@ -10,7 +10,7 @@ sys.path[1:1] = [str(TESTS / "instance"), str(TESTS / "lib")]
 
 import home  # noqa: E402
 from painter import Painter  # noqa: E402
-from story import CUP, FULL, JUG, MUG, NAMES, SIGN, Story  # noqa: E402
+from story import CUP, ENDED, FULL, JUG, MUG, NAMES, SIGN, SUCCESSOR, Story  # noqa: E402
 from harness.testcase import TestCase  # noqa: E402
 
 STORIES = {
@@ -35,6 +35,22 @@ class Upgrade(TestCase):
                 with self.subTest(name=name, part=part):
                     story.play(STORIES[name][part])
             user.await_stop()
+
+    def test_the_old_command_at_a_new_service(self):
+        user, painter = home.Home(), Painter()
+        self.addCleanup(user.close)
+        user.environment |= painter.variables()
+        old, new = home.released_path("acbd1b4a"), user.environment["PATH"]
+        home.read_until(user.start("payonce", "gateway", "--state", "state", "--real-money", "openai_image"), "console")
+        for signature, (path, out, model, note, more, count) in enumerate([
+                (old, "a", ENDED, "", [], 2), (old, "a", ENDED, " {{Note}}", [], 0),
+                (old, "a", SUCCESSOR, " {{Note}}", ["--take", "1=2"], 1), (new, "a", SUCCESSOR, " {{Note}}", ["--take", "1=1"], 0),
+                (old, "a", SUCCESSOR, " {{Note}}", [], 0),
+                (new, "b", ENDED, "", ["--set", "style={{Photo}}"], 2), (old, "b", ENDED, "", ["--set", "style={{Photo}}"], 0)]):
+            user.write("rows.csv", "Product,Note,Photo\n" + f"mug,,{painter.url}/a?X-Amz-Signature={signature}\n" * 2)
+            said = user.verb("-d", f"host={user.dir}/state/run user=payonce", "batch", "openai_image", "rows.csv", "--out", out, "--yes",
+                             "--model", model, "--prompt", "A {{Product}}" + note, "--ignore-signatures", *more, PATH=path)
+            self.assertEqual((len(painter.take()), "sends " in said), (count, path == new and count > 0), said)
 
 
 unittest.main(warnings="ignore")
