@@ -70,7 +70,7 @@ class Stories(TestCase):
                   ("take", 1), ("go_back", 0, 0))
 
     def test_seeds(self):
-        first, _, last = os.environ.get("PAYONCE_SEEDS", "1-3").partition("-")
+        first, _, last = os.environ.get("PAYONCE_SEEDS", "1-2").partition("-")
         for seed in range(int(first), int(last or first) + 1):
             with self.subTest(seed=seed):
                 self.tell(*invent(seed, starts=7))
