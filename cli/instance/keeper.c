@@ -28,6 +28,7 @@
 #include "cli/instance/plan.h"
 #include "cli/instance/totals.h"
 #include "common/conf/runs.h"
+#include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
@@ -80,6 +81,7 @@ struct keeper {
 	bool		 has_console;
 	struct timespec	 accounts_at;	/* of the running console's accounts */
 	int		 listen_fd;
+	bool		 cannot_accept;	/* The log says so already. */
 	struct member	 members[MEMBERS_MAX];
 	size_t		 count;
 };
@@ -529,6 +531,13 @@ accept_member(struct keeper *k)
 	socklen_t	 len = sizeof(peer);
 	int		 fd = accept4(k->listen_fd, NULL, NULL, SOCK_CLOEXEC);
 
+	if (fd == -1 && !k->cannot_accept)
+		(void)dprintf(STDOUT_FILENO, "cannot accept a connection; "
+		    "retrying: %s\n", strerror(errno));
+	if ((k->cannot_accept = fd == -1)) {
+		(void)poll(NULL, 0, EVLOOP_ACCEPT_PAUSE_MS);
+		return;
+	}
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 ||
 	    (peer.uid != geteuid() && peer.uid != 0)) {
 		fd_close(&fd);
