@@ -3,6 +3,7 @@
 
 import itertools
 import json
+import re
 import unittest
 
 import rig
@@ -94,6 +95,13 @@ class Stale(Base):
         name = self.script(talk("ab"))[0].split()[1]
         self.script(f"talk={name}\n" + talk("c").split("\n", 1)[1])
         self.assertEqual(len(self.charges), 3)
+
+    def test_a_program_that_skips_its_finished_work_and_a_list_for_redo(self):
+        first, second = (f"""post $O/responses "{{'model': 'gpt-4o-mini', 'input': 'TAG {n}'}}"\n""" for n in "ab")
+        self.script(first)
+        found = re.search(r"(?s)Task (\d+) differs from task (\d+).*expected.*keeps its own results", self.script(second)[1])
+        self.assertIn("--redo takes", self.script(first, 2, ["--redo", f"{found[1]},"])[1])
+        self.assertEqual(rig.counts(self.script(first + second, more=["--redo", ",".join(found.groups())])[1]), (0, 2))
 
     def test_no_replay_names_no_difference(self):
         sample = """post $O/responses "{'model': 'gpt-4o-mini', 'input': 'TAG'}" """

@@ -197,8 +197,9 @@ class Objects(Base):
 
     def test_the_vendor_has_deleted_an_upload(self):
         text = self.UPLOAD + "send GET /files/$file\n" + self.CREATE % ""
-        shop.deleted.add(self.script(text)[0].split()[1])
-        self.assert_redo(self.script(text, 3)[1], 2)
+        shop.deleted.add((first := self.script(text)[0]).split()[1])
+        self.assertEqual((self.script(text)[0], len(self.charges)), (first, 1))
+        self.assert_redo(self.script(text + self.CREATE % "more", 3)[1], 3)
 
     def test_the_vendor_has_deleted_an_unused_upload(self):
         shop.deleted.add(self.script(self.UPLOAD)[0].split()[1])

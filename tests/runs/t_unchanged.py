@@ -31,7 +31,8 @@ def answer(request):
     if b"refuse" in request.body:
         return 400, {}, {"error": {"message": "no"}, "detail": "no"}
     return 200, {"Content-Type": "application/json"}, {
-        "id": f"gen{len(posts())}x", "choices": [{"message": {"content": "yes"}, "finish_reason": "stop"}]}
+        "id": f"gen{len(posts())}x", "state": "queued",
+        "choices": [{"message": {"content": "yes"}, "finish_reason": "stop"}]}
 
 
 def posts():
@@ -78,6 +79,11 @@ class Unchanged(TestCase):
                            **dict.fromkeys(variables.values(), "made-up"))
         arrived = {request.body.decode() for request in posts()}
         self.assertEqual([(body, line[:120]) for (*_, body), line in zip(requests, out.splitlines(), strict=True) if body not in arrived], [])
+
+    def test_the_default_model_has_its_price(self):
+        """Luma's is a picture model, and that of the generated kind a video model."""
+        request = "$PAYONCE_RUN_URL/luma_agents/v1/generations", OURS, '{"prompt": "a fox"}'
+        self.assertIn("$0.0404 reserved", self.post([request], "--max-spend", 1, "--stop", LUMA_AGENTS_API_KEY="made-up")[1])
 
     def test_a_kind_of_the_settings_adds_its_model(self):
         (site.top / "own.conf").write_text("kind openai_chat { provider = openai_chat  model = chosen  models = {'*'} }")
