@@ -213,6 +213,10 @@ CREATE TABLE batch_task (
 	row_id bigint,
 	take integer,
 	chosen_take integer,
+	is_numbered boolean,
+	name_digest bigint,
+	prints bigint[],
+	holder_id bigint,
 	PRIMARY KEY (task_id),
 	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
 );
@@ -555,6 +559,19 @@ CREATE TABLE migration (
 	PRIMARY KEY (version)
 );
 
+CREATE TABLE missing_fee (
+	task_id bigint NOT NULL,
+	job_id bigint,
+	kind text NOT NULL,
+	provider text NOT NULL,
+	model text NOT NULL,
+	fee text NOT NULL,
+	day date NOT NULL,
+	PRIMARY KEY (task_id)
+);
+CREATE INDEX missing_fee_job ON missing_fee (job_id, day);
+CREATE INDEX missing_fee_model ON missing_fee (provider, hashtext(model));
+
 CREATE TABLE numbering (
 	started_at timestamp with time zone NOT NULL DEFAULT pg_postmaster_start_time(),
 	written_by xid
@@ -722,6 +739,8 @@ CREATE TABLE run_attempt (
 	earlier_batches bigint[],
 	is_open boolean,
 	ignores_signatures boolean,
+	estimate numeric,
+	accounts text[],
 	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
 	CHECK (new_address = ANY (ARRAY['replay'::text, 'buy'::text])),
 	PRIMARY KEY (attempt, job_id),
@@ -795,6 +814,15 @@ CREATE TABLE run_spend (
 	spent numeric NOT NULL
 );
 CREATE INDEX run_spend_job ON run_spend (job_id);
+
+CREATE TABLE run_status (
+	job_id bigint NOT NULL,
+	url bytea NOT NULL,
+	response text NOT NULL,
+	reads bigint NOT NULL,
+	FOREIGN KEY (job_id) REFERENCES job(id) ON DELETE CASCADE,
+	PRIMARY KEY (job_id, url)
+);
 
 CREATE TABLE run_upload (
 	key text NOT NULL,
@@ -949,6 +977,7 @@ CREATE TYPE change AS (
 	estimate numeric,
 	currency text,
 	trace_id text,
+	missing_fee text,
 	request text,
 	error text,
 	key_digest text,
@@ -966,6 +995,7 @@ CREATE TYPE change AS (
 	guess numeric,
 	bound_in text,
 	caveat text,
+	is_never_billed boolean,
 	is_carrier boolean,
 	rows text,
 	request_id text,
