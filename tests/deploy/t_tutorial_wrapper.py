@@ -24,7 +24,7 @@ class Tutorial(t_client.Case):
         for name in "download", "stories":
             processes.directory(h.dir / name)
         terminal = tutorial.Terminal(h, python)
-        terminal.type(f"{tutorial.BATCHES}PATH={self.bin}:$PATH; cd ~/stories\n")
+        terminal.type(f"PATH={self.bin}:$PATH; cd ~/stories\n")
         page = re.sub(r"(?ms)^## [14]\. .*?(?=^## )", "", tutorial.PAGE.read_text())
         for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", page):
             if language == "python":
@@ -33,7 +33,7 @@ class Tutorial(t_client.Case):
                 tutorial.expect(block, output)
             else:
                 # The client would read the commands that follow.
-                output, status = terminal.type(f"{{ {block}}} </dev/null\n")
+                output, status = terminal.type(tutorial.BATCHES * ("payonce batch" in block) + f"{{ {block}}} </dev/null\n")
                 print(block + output, flush=True)
                 self.assertEqual(status, 0)
                 if "kill -9" in block:

@@ -144,7 +144,7 @@ CREATE OR REPLACE FUNCTION payonce.basis_at(p_basis jsonb, p_size numeric) RETUR
 LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
 	v_short	jsonb := jsonb_build_array(0, p_basis->'rate_in', p_basis->'rate_out');
-	v_path	jsonpath := 'strict $.long_rates[*] ? (@[0] < $size)';
+	v_path	jsonpath := 'strict $.long_rates[*] ? (@[0] < $size)'::jsonpath;
 	v_old	jsonb := coalesce(jsonb_path_query_first(p_basis, v_path,
 		    jsonb_build_object('size', p_basis->'size')), v_short);
 	v_new	jsonb := coalesce(jsonb_path_query_first(p_basis, v_path,
