@@ -104,8 +104,8 @@ class Fees(TestCase):
         self.assertIn("--estimate USD lets more run", read_until(slow, "only a guess"))
         processes.wait(lambda: sold() > 3, "the first clip")
         self.assertEqual(sold(), 4)
+        self.assertIn("$1.50 reserved", finish(fast))
         self.till.gate.set()
-        self.assertIn("$1.50", finish(fast))
         finish(slow)
 
 
