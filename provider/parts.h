@@ -297,7 +297,7 @@ struct stream_rules {
 	bool			 asks_usage;
 };
 
-/* JSON with the placeholders of cli/batch/prompt.c; NULL: not supported. */
+/* JSON with the placeholders of cli/batch/request/; NULL: not supported. */
 struct prompt_rules {
 	char			*body, *system, *schema;
 	char			*text, *image, *link, *document;
