@@ -14,7 +14,8 @@ GRANT USAGE ON SCHEMA payonce
 GRANT SELECT ON ALL TABLES IN SCHEMA payonce
     TO payonce_app, payonce_supervisor, payonce_operator, payonce_reader;
 -- what the gateway's clients have asked is for the gateway
-REVOKE SELECT ON payonce.call, payonce.call_request, payonce.call_body, payonce.call_result
+REVOKE SELECT ON payonce.call, payonce.call_request, payonce.call_body, payonce.call_result,
+    payonce.run_status
     FROM payonce_app, payonce_supervisor, payonce_operator, payonce_reader;
 
 -- views ask them with the rights of who reads the view

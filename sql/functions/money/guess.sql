@@ -28,7 +28,9 @@ END $$;
 -- Whether a recent result of this job and model came without a bill, as a transcription
 -- in plain text does.  Waiting for a first bill would then never end.
 CREATE OR REPLACE FUNCTION payonce.came_unbilled(t payonce.generation_task) RETURNS boolean
-LANGUAGE plpgsql STABLE AS $$
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
 BEGIN
 	RETURN t.job_id IS NOT NULL AND EXISTS (SELECT FROM (
 		SELECT g.model, g.cost_actual FROM payonce.generation_task g

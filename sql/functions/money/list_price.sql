@@ -158,7 +158,9 @@ END $$;
 
 -- The lines of a model's entry, last first.
 CREATE OR REPLACE FUNCTION payonce.list_rules(p_provider text, p_model text)
-RETURNS text[] LANGUAGE plpgsql STABLE AS $$
+RETURNS text[] LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
 DECLARE
 	v_model	text COLLATE "C";
 	v_rules	text[];

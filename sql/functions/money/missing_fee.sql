@@ -8,7 +8,10 @@
 -- add a row, so that neither waits for the other.
 CREATE OR REPLACE FUNCTION payonce.note_missing_fee(p_task bigint, p_fee text,
     p_amount numeric, p_currency text, p_has_result boolean, p_share numeric DEFAULT 1)
-RETURNS numeric LANGUAGE plpgsql SET plan_cache_mode = force_custom_plan AS $$
+RETURNS numeric LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_custom_plan
+AS $$
 DECLARE
 	t	payonce.generation_task;
 	v_day	date := payonce.period_start('day');
@@ -30,7 +33,9 @@ END $$;
 
 -- note_missing_fee() for the changes of write().
 CREATE OR REPLACE FUNCTION payonce.note_missing_fees(p_changes payonce.change[])
-RETURNS payonce.change[] LANGUAGE plpgsql AS $$
+RETURNS payonce.change[] LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
 DECLARE
 	c	payonce.change;
 BEGIN
