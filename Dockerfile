@@ -10,7 +10,7 @@ RUN find debian -type f ! -name rules -exec chmod 644 {} + && \
     DEB_BUILD_OPTIONS=noautodbgsym dpkg-buildpackage -us -uc -b
 
 # Debian's Node.js is too old for the SDKs of OpenAI and Google.
-FROM docker.io/library/node:24-trixie-slim AS node
+FROM node:24-trixie-slim AS node
 
 # A state directory opens only with the major version of PostgreSQL that made it.
 FROM debian:trixie-slim AS runtimes
