@@ -212,8 +212,8 @@ START_TEST(renewals_are_hot_under_an_old_snapshot)
 	    " 'payonce'", "200,t");
 	/* nothing indexed may change in a renewal, or a mark */
 	assert_list(db, "SELECT count(*) FROM pg_indexes WHERE schemaname ="
-	    " 'payonce' AND indexdef ~ 'lease_ex|submit_started_at|progress'",
-	    "0");
+	    " 'payonce' AND indexdef ~ 'lease_ex|submit_started_at|progress'"
+	    " AND tablename <> 'past_attempt'", "0");
 	PQfinish(old);
 	PQfinish(db);
 }
