@@ -66,7 +66,7 @@ SELECT b.name, b.customer, coalesce(sum(s.spent + s.at_risk - s.reserved), 0),
    AND coalesce(s.currency, 'USD') = b.currency
    AND (b.kind IS NULL OR s.kind = b.kind) AND (b.provider IS NULL OR s.provider = b.provider)
  WHERE b.job_id IS NULL AND b.by_host = '' AND b.per <> 'ever'
- GROUP BY b.name
+ GROUP BY b.name, b.customer
 UNION ALL
 SELECT b.name, NULL::text, coalesce(sum(s.spent), 0), coalesce(sum(s.reserved), 0)
   FROM payonce.budget b LEFT JOIN (
