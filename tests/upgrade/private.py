@@ -301,7 +301,8 @@ class PrivateBatches(Case):
         self.assert_refused(self.start(*command))
         self.kill(batch)
         state, = self.databases()
-        processes.wait(lambda: "stopping" in (user.states()[-1] / "log/keeper.log").read_text(), "the batch to stop")
+        processes.wait(lambda: re.search("stopping|draining", (user.states()[-1] / "log/keeper.log").read_text()),
+                       "the batch to stop")
         till.gate.set()
         user.await_stop()
         self.assertEqual(sorted(self.bill()), ["tag1", "tag2", "tag3"])
