@@ -62,7 +62,9 @@ own(struct call *c, const char *id)
 	c->replay.owned_at = mono_now();
 	queue_owner(c, id, (size_t)(end - id), c->id[0] != '\0' ? c->task : "",
 	    c->id[0] == '\0' || c->paid.is_async);
-	if (c->id[0] == '\0' || !provider_is_sync(c->route.provider))
+	/* A run's next request may ask about what an unlisted call has made. */
+	if (c->id[0] == '\0' || !provider_is_sync(c->route.provider) ||
+	    c->route.is_unlisted)
 		call_flush(c->gateway);
 }
 
