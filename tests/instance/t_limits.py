@@ -117,7 +117,7 @@ class Limits(TestCase):
         run = self.h.start_run("unsent", *replicate(SUBMIT_THEN_COLLECT, *"12"), more=("--max-spend", "20"))
         read_until(run, "submitted")
         run.send_signal(signal.SIGINT)
-        self.assertIn("; 1 bought, $0.00 spent; $0.25 reserved\n", finish(run, None))
+        self.assertIn("; 1 bought, $0.00 spent; $0.25 reserved; 1 queued\n", finish(run, None))
         self.assertEqual(self.h.sql("SELECT count(*) FROM payonce.run_use"), "1")
 
     def test_a_call_that_has_waited_is_bought_by_the_start_that_sends_it(self):
