@@ -40,7 +40,7 @@ with contextlib.ExitStack() as stack:
     for build in builds:
         service = stack.enter_context(contextlib.closing(aged.Service(build, 365, 1000, 5480, 5)))
         work[build] = operations(service, stack.enter_context(service.console()))
-    for build in builds * 6:
+    for build in builds * 4:
         for name, operation in work[build].items():
             start = time.monotonic()
             try:
@@ -49,7 +49,7 @@ with contextlib.ExitStack() as stack:
                 failures[name, build] = f"status {error.code}"
             times[name, build].append(time.monotonic() - start)
 
-print("medians of five turns, after one that does not count:", *builds)
+print("medians of three turns, after one that does not count:", *builds)
 for name in work["."]:
     print(f"{name:30}", *((failures.get((name, build))
                            or f"{1000 * statistics.median(times[name, build][1:]):.0f} ms").rjust(12) for build in builds))
