@@ -23,6 +23,7 @@ SIGNED = """SELECT payonce.enqueue('chat', jsonb_build_object('urls', jsonb_agg(
 def operations(service, get):
     for _ in range(200):
         service.buy("park", customer=None)
+    service.db.execute("ALTER ROLE service SET statement_timeout = '3s'")
     return {
         "a purchase": lambda: service.buy(cost=0.04),
         "a heartbeat after it": lambda: service.db.execute(aged.HEARTBEAT),
@@ -47,6 +48,8 @@ with contextlib.ExitStack() as stack:
                 operation()
             except urllib.error.HTTPError as error:
                 failures[name, build] = f"status {error.code}"
+            except RuntimeError:
+                failures[name, build] = "failed"
             times[name, build].append(time.monotonic() - start)
 
 print("medians of three turns, after one that does not count:", *builds)
