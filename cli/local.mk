@@ -11,6 +11,8 @@ libcli_a_SOURCES = \
 	cli/logins.c \
 	cli/password.c \
 	cli/password.h \
+	cli/place.c \
+	cli/place.h \
 	cli/recheck.c \
 	cli/start.c \
 	cli/start.h \
@@ -18,8 +20,8 @@ libcli_a_SOURCES = \
 	cli/wait.c \
 	cli/advice/again.c \
 	cli/advice/again.h \
-	cli/advice/incomplete.c \
-	cli/advice/incomplete.h \
+	cli/advice/line.c \
+	cli/advice/line.h \
 	cli/advice/stops.c \
 	cli/batch/batch.c \
 	cli/batch/batch.h \
@@ -74,6 +76,7 @@ libcli_a_SOURCES = \
 	cli/batch/sheet/workbook.c \
 	cli/batch/terminal/closing.c \
 	cli/batch/terminal/follow.c \
+	cli/batch/terminal/incomplete.c \
 	cli/batch/terminal/names.c \
 	cli/batch/terminal/preview.c \
 	cli/batch/terminal/preview.h \
@@ -146,8 +149,6 @@ libcli_a_SOURCES = \
 	cli/instance/needs.c \
 	cli/instance/needs.h \
 	cli/instance/network.c \
-	cli/instance/place.c \
-	cli/instance/place.h \
 	cli/instance/plan.c \
 	cli/instance/plan.h \
 	cli/instance/postgres.c \
@@ -181,6 +182,7 @@ libcli_a_SOURCES = \
 	cli/run/choices.c \
 	cli/run/closing.c \
 	cli/run/command.c \
+	cli/run/incomplete.c \
 	cli/run/keyring.c \
 	cli/run/keyring.h \
 	cli/run/keys.c \

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/advice/incomplete.h"
 #include "cli/batch/batch.h"
 #include "cli/batch/job/futile.h"
 #include "cli/batch/job/stored.h"

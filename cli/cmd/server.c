@@ -7,7 +7,7 @@
 
 #include "cli/cli.h"
 #include "cli/instance/instance.h"
-#include "cli/instance/place.h"
+#include "cli/place.h"
 #include "cli/start.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"

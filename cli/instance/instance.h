@@ -42,6 +42,15 @@ enum instance_role {
 	INSTANCE_GATEWAY
 };
 
+enum { ORIGIN_LEN = 272, ACCOUNT_LEN = 56 };
+
+/* A host of --protect that is named without a scheme has two of these. */
+struct protected_host {
+	char	 origin[ORIGIN_LEN];	/* "" ends a list */
+	char	 account[ACCOUNT_LEN];
+	bool	 is_brought;		/* to the keeper, by this command */
+};
+
 struct pg_result;
 
 /* One command's use of an instance.  Zero it, then set the options. */
@@ -59,6 +68,7 @@ struct instance {
 	bool		 asks_nothing;
 	bool		 only_cancels;	/* a batch that buys nothing */
 	bool		 only_replays;	/* its keys are placeholders */
+	const struct protected_host *protected_hosts;	/* with only_replays */
 	bool		 has_lookups;	/* gateway.lookups, where it helps */
 	bool		 leaves_jobs;	/* unpolled, when it leaves last */
 	bool		 is_final;	/* the instance ends with it */

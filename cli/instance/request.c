@@ -6,7 +6,6 @@
  */
 #include "cli/instance/request.h"
 
-#include <sys/mman.h>
 #include <sys/stat.h>
 
 #include <stdlib.h>
@@ -17,7 +16,7 @@
 #include "cli/instance/message.h"
 #include "cli/instance/rebuy.h"
 #include "cli/instance/site.h"
-#include "cli/run/protect.h"
+#include "cli/vendors/models.h"
 #include "cli/vendors/sdks.h"
 #include "common/conf/conf.h"
 #include "common/decode.h"
@@ -108,28 +107,14 @@ add_decision(const struct cli *cli, const struct instance *o, struct buf *m)
 struct conf *
 instance_load_conf(const struct instance *o, const char *settings)
 {
-	struct conf	*conf = NULL;
-	struct buf	 text;
-	char		*providers = place_providers(), *old = NULL;
-	char		 path[SITE_PATH_MAX], *error = NULL;
-	int		 fd = memfd_create("payonce.conf", MFD_CLOEXEC);
+	struct conf	*conf;
+	char		 path[SITE_PATH_MAX], *old = NULL;
 
 	(void)snprintf(path, sizeof(path), "%s/settings.conf", o->state);
 	if (settings == NULL && fd_read_file(path, FILE_MAX, &old, NULL) == 0)
 		settings = old;
-	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	buf_init(&text, MESSAGE_MAX);
-	if (providers != NULL && buf_printf(&text, "%s\ndatabase = none\n"
-	    "worker_path = /proc/self/exe\n", settings != NULL ? settings :
-	    "") == 0 &&
-	    site_put_providers(providers, &text) == 0 &&
-	    fd_write_all(fd, buf_head(&text), buf_left(&text)) == 0)
-		(void)conf_load(path, &conf, &error);
-	buf_done(&text);
-	fd_close(&fd);
-	mem_free(error);
+	conf = models_parse_conf(settings != NULL ? settings : "");
 	mem_free(old);
-	mem_free(providers);
 	return conf;
 }
 
@@ -173,7 +158,7 @@ add_protected(const struct instance *o, struct buf *m)
 {
 	bool	 is_added = true;
 
-	for (const struct protected_host *h = protect_list();
+	for (const struct protected_host *h = o->protected_hosts;
 	    o->only_replays && h->origin[0] != '\0'; h++)
 		is_added &= add_vendor(m, &(struct sdk){ .vendor = h->account,
 		    .path = "" }, PROTECTED_NO_KEY, h->origin);

@@ -60,44 +60,23 @@ site_close(struct site *s)
 	directory_release(s);
 }
 
-/* libconfuse expands nothing between single quotes. */
-static int
-put_path(struct buf *b, const char *key, const char *path, const char *rest)
-{
-	const bool	 is_pattern = strchr(rest, '*') != NULL;
-	int		 rc = buf_printf(b, "%-12s = %s'", key,
-			    is_pattern ? "{" : "");
-
-	for (; rc == 0 && *path != '\0'; path++)
-		rc = buf_printf(b, is_pattern && strchr("*?[", *path) != NULL ?
-		    "[%c]" : strchr("'\\", *path) != NULL ? "\\%c" : "%c",
-		    *path);
-	return rc != 0 ? rc : buf_printf(b, "%s'%s\n", rest,
-	    is_pattern ? "}" : "");
-}
-
-int
-site_put_providers(const char *directory, struct buf *b)
-{
-	return put_path(b, "providers", directory, "/*.conf") == 0 ? 0 :
-	    EXIT_CODE_FAILED;
-}
-
 int
 site_put_conf(const struct site *s, struct buf *b)
 {
 	if (buf_printf(b, "# written by `payonce sandbox`, anew at each start; "
 	    "`payonce reload`\n# takes what you change until then\n"
 	    "database     = \"%s\"\n", s->conninfo) != 0 ||
-	    put_path(b, "state_dir", s->dir, "/state") != 0 ||
-	    put_path(b, "run_dir", s->run_dir, "") != 0 ||
-	    put_path(b, "secrets_dir", s->dir, "/secrets") != 0 ||
-	    put_path(b, "worker_path", s->place.worker, "") != 0 ||
-	    site_put_providers(s->place.providers, b) != 0)
+	    place_put_setting(b, "state_dir", s->dir, "/state") != 0 ||
+	    place_put_setting(b, "run_dir", s->run_dir, "") != 0 ||
+	    place_put_setting(b, "secrets_dir", s->dir, "/secrets") != 0 ||
+	    place_put_setting(b, "worker_path", s->place.worker, "") != 0 ||
+	    place_put_setting(b, "providers", s->place.providers,
+	    "/*.conf") != 0)
 		return EXIT_CODE_FAILED;
 	/* A purge by root must leave the receipts to their owner. */
 	return s->is_real && s->user != NULL &&
-	    put_path(b, "user", s->user, "") != 0 ? EXIT_CODE_FAILED : 0;
+	    place_put_setting(b, "user", s->user, "") != 0 ?
+	    EXIT_CODE_FAILED : 0;
 }
 
 /*

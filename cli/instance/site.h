@@ -23,7 +23,7 @@
 #include <stdint.h>
 
 #include "cli/instance/guest.h"
-#include "cli/instance/place.h"
+#include "cli/place.h"
 #include "common/mono.h"
 
 struct buf;
@@ -103,8 +103,6 @@ int	 site_open(struct site *, const char *dir);
 void	 site_close(struct site *);
 /* Appends the keys of payonce.conf that name the database and the paths. */
 int	 site_put_conf(const struct site *, struct buf *);
-/* Only the key that names the provider files. */
-int	 site_put_providers(const char *directory, struct buf *);
 /* Reserves the usual port on loopback, or another one, until we exit. */
 int	 site_find_port(int usual);
 /* Sets console and console_port, with a new password. */

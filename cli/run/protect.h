@@ -4,16 +4,8 @@
 #ifndef PAYONCE_CLI_RUN_PROTECT_H
 #define PAYONCE_CLI_RUN_PROTECT_H
 
+#include "cli/instance/instance.h"
 #include "cli/run/run.h"
-
-enum { ORIGIN_LEN = 272, ACCOUNT_LEN = 56 };
-
-/* A host that is named without a scheme has two of these. */
-struct protected_host {
-	char	 origin[ORIGIN_LEN];	/* "" ends a list */
-	char	 account[ACCOUNT_LEN];
-	bool	 is_brought;		/* to the keeper, by this command */
-};
 
 /* Reads the option's values, which end with NULL; 0 or an exit code. */
 int	 protect_parse(const struct attempt *, const char *const *values,

@@ -12,7 +12,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/advice/incomplete.h"
 #include "cli/instance/ending.h"
 #include "cli/instance/needs.h"
 #include "cli/run/keyring.h"
@@ -384,6 +383,7 @@ cmd_run(struct cli *cli, int argc, char **argv)
 	is_own |= c->only_replays && own_has_options(&instance);
 	instance.options.asks_nothing = c->is_yes || c->rebuy_below != NULL;
 	instance.options.only_replays = c->only_replays;
+	instance.options.protected_hosts = protect_list();
 	if ((rc = check_words(&a, &instance, is_own, key_file)) != 0 ||
 	    (rc = protect_parse(&a, c->protect, is_own)) != 0)
 		return rc;

@@ -152,6 +152,11 @@ bool	 notes_print_fees(const struct attempt *);
 /* Names --ignore-signatures if that is due; returns whether it did. */
 bool	 notes_print_signed(const struct attempt *, bool has_ended);
 
+/* incomplete.c */
+
+/* 0, or an exit code after printing the command with what it lacks. */
+int	 incomplete_run(const struct cli *);
+
 /* watcher.c */
 
 void	 watcher_start(struct attempt *);

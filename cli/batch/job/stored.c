@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "cli/advice/again.h"
-#include "cli/advice/incomplete.h"
 #include "cli/batch/batch.h"
 #include "cli/instance/instance.h"
 #include "cli/instance/site.h"

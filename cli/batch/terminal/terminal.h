@@ -24,6 +24,11 @@ int	saving_begin(struct batch *);
 /* A line if rows were reused; with --json, members of the result. */
 void	saving_print(struct batch *);
 
+/* incomplete.c */
+
+/* 0, or an exit code after printing the command with what it lacks. */
+int	incomplete_batch(const struct cli *);
+
 /* propose.c */
 
 #define PROPOSE_NOTE	"  That --prompt sends only this column's cell. Add " \

@@ -1,9 +1,10 @@
 /*
  * place.h - where payonce's programs and data files are.
  */
-#ifndef PAYONCE_INSTANCE_PLACE_H
-#define PAYONCE_INSTANCE_PLACE_H
+#ifndef PAYONCE_CLI_PLACE_H
+#define PAYONCE_CLI_PLACE_H
 
+struct buf;
 struct cli;
 
 /* place.c owns the strings. */
@@ -29,6 +30,12 @@ char	*place_providers(void);
 char	*place_preload(void);
 /* The file in the first directory of a list like PATH that has it; or NULL. */
 char	*place_search(const char *directories, const char *name, int mode);
+/*
+ * Appends a line of payonce.conf that sets the key to a path and a suffix.  If
+ * the suffix has a "*", the value is a list with that pattern.  0 or PO_ENOMEM.
+ */
+int	 place_put_setting(struct buf *, const char *key, const char *path,
+	    const char *suffix);
 /*
  * For root, before it becomes this user: if the user cannot reach this bundle,
  * the functions above use a copy from then on.  0 or an exit code.

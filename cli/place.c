@@ -5,7 +5,7 @@
  * libexec/payonce/); in a build tree, beside it.  PAYONCE_LIBEXEC names a
  * directory to look in first.
  */
-#include "cli/instance/place.h"
+#include "cli/place.h"
 
 #include <sys/wait.h>
 
@@ -124,6 +124,23 @@ place_preload(void)
 
 	mem_free(source);
 	return path;
+}
+
+/* libconfuse expands nothing between single quotes. */
+int
+place_put_setting(struct buf *b, const char *key, const char *path,
+    const char *suffix)
+{
+	const bool	 is_pattern = strchr(suffix, '*') != NULL;
+	int		 rc = buf_printf(b, "%-12s = %s'", key,
+			    is_pattern ? "{" : "");
+
+	for (; rc == 0 && *path != '\0'; path++)
+		rc = buf_printf(b, is_pattern && strchr("*?[", *path) != NULL ?
+		    "[%c]" : strchr("'\\", *path) != NULL ? "\\%c" : "%c",
+		    *path);
+	return rc != 0 ? rc : buf_printf(b, "%s'%s\n", suffix,
+	    is_pattern ? "}" : "");
 }
 
 static int
