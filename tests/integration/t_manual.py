@@ -27,7 +27,7 @@ def read(*names):
 
 def undocumented_names():
     command = read("payonce.1", "payonce-batch.1", "payonce-run.1")
-    keys = read("payonce.conf.5", "provider.conf.5", "UPGRADING.md")  # which has the obsolete ones
+    keys = read("payonce.conf.5", "provider.conf.5", "payonce-upgrading.7")  # which has the obsolete ones
     texts = {"verb": command, "flag": command, "key": keys}
     for line in (TOP / "tests/upgrade/interface.txt").read_text().splitlines():
         if text := texts.get(line.split(" ")[0]):
