@@ -18,7 +18,7 @@ import unittest
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
 from harness import processes  # noqa: E402
-from harness.installation import CONCURRENCY, temporary  # noqa: E402
+from harness.installation import CONCURRENCY, SOURCES, temporary  # noqa: E402
 from harness.till import Till  # noqa: E402
 from harness.web import Response  # noqa: E402
 from harness.testcase import TestCase  # noqa: E402
@@ -142,6 +142,20 @@ class Runs(Case):
     def setUpClass(cls):
         super().setUpClass()
         site.db.execute(pathlib.Path(__file__).with_name("long-lease.sql").read_text())
+
+    def test_the_manuals_key_for_a_workflow_that_retries_all_its_items(self):
+        template = re.search(r"Idempotency-Key: (.*)", (SOURCES / "doc/RUNS.md").read_text())[1]
+
+        def key(item):
+            values = {"execution.id": "17", "runIndex": "0", "itemIndex": str(item)}
+            return re.sub(r"\{\{ \$(\S+) \}\}", lambda name: values[name[1]], template)
+
+        first = [self.ask(None, key=key(item)) for item in range(3)]
+        till.errors[self.tag].append((429, "rate_limit_error"))
+        self.assertEqual(self.status(None, key=key(3)), 429)
+        for _ in range(2):
+            self.assertEqual([self.ask(None, key=key(item)) for item in range(4)], [*first, self.charges[-1]])
+        self.assertEqual(len(self.charges), 4)
 
     def test_samples_stay_apart_and_are_replayed_in_order(self):
         first = [self.ask("a") for _ in range(4)]

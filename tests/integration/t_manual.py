@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -B
 """The manual's links lead somewhere, and it names every released verb, flag and key.
 
-The messages that TROUBLESHOOTING.md quotes are those of the programs.
+The messages that TROUBLESHOOTING.md quotes are whole sentences of the programs.
 """
 
 import pathlib
@@ -35,11 +35,22 @@ def undocumented_names():
             if not re.search(rf"(\\f[BIRP]|[^\w-]){name}(?![\w-])", text):
                 yield f"the manual lacks the {line}"
 
+def sentence_patterns():
+    """A pattern for each sentence in the programs' strings, unless it is little more than conversions."""
+    for top in "cli", "common/report", "preload/python":
+        for path in [*(TOP / top).rglob("*.[ch]"), *(TOP / top).rglob("*.py")]:
+            for string in re.findall(r'"((?:\\.|[^"\\\n])*)"', re.sub(r'"(?:\s|\\\n)+"', "", path.read_text())):
+                for sentence in re.split(r"(?<=\.) +|\\n", re.sub(r"^payonce: (warning: )?", "", string)):
+                    parts = re.split(r"%(?:[sdr]|lld)", sentence.strip())
+                    if max(map(len, parts)) >= 16:
+                        yield r"\S*(?: \S+)?".join(map(re.escape, parts))
+
 def outdated_messages():
-    sources = "".join(re.sub(r'"\s+"', "", path.read_text())
-                      for top in ("cli", "common/report", "common/transfer", "gateway") for path in (TOP / top).rglob("*.[ch]"))
-    for message in re.findall(r"(?m)^\| `(.+?)` \|", read("TROUBLESHOOTING.md")):
-        if message not in sources:
-            yield f"TROUBLESHOOTING.md: no program says {message!r}"
+    known = re.compile("|".join(set(sentence_patterns())))
+    messages = re.findall(r"(?m)^\| `(.+?)` \|", read("TROUBLESHOOTING.md"))
+    assert messages
+    for message in messages:
+        if not known.fullmatch(message):
+            yield f"TROUBLESHOOTING.md: no program has the sentence {message!r}"
 
 sys.exit("\n".join([*broken_links(), *undocumented_names(), *outdated_messages()]) or 0)
