@@ -11,19 +11,29 @@
 
 #include "cli/cli.h"
 #include "cli/instance/instance.h"
+#include "cli/instance/message.h"
 #include "common/conf/conf.h"
-#include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "provider/protected.h"
 #include "sql/queries.h"
 
-enum { ACCOUNTS_MAX = 1 << 16, REFUSAL_GRACE_MS = 5000, MARK_MS = 1000 };
+enum { REFUSAL_GRACE_MS = 5000, MARK_MS = 1000 };
 
 static const char	open_sql[] =
     "SELECT FROM payonce.generation_task t, payonce.stopped_work() s WHERE "
     "status IN ('PENDING', 'RUNNING', 'SUBMITTED') AND kind = ANY ("
     "string_to_array($1, ' ')) AND NOT payonce.is_stopped(t, s) AND NOT "
     "payonce.is_batch_row(t) LIMIT 1";
+
+static const char	served_sql[] =
+    "SELECT jobs, ARRAY(SELECT task_id FROM payonce.task_exception JOIN "
+    "payonce.generation_task t ON t.id = task_id WHERE awaits = 'key' AND "
+    "job_id = ANY (jobs)) AS keyless FROM payonce.served_jobs($1) jobs";
+
+static const char	continued_sql[] =
+    "SELECT DISTINCT payonce.command_name(job_id) AS name FROM "
+    "payonce.generation_task t, payonce.stopped_work() s WHERE t.id = ANY ("
+    "s.served) AND job_id = ANY ($1)";
 
 static struct cli *
 reconnect(const struct drain *d)
@@ -108,107 +118,117 @@ drain_remove_all_keys(struct drain *d)
 	vendors_remove_keys(p->site->dir, p->conf);
 }
 
+/* The instance may serve other runs meanwhile, so this goes by kinds. */
+int
+drain_end(struct plan *p, const char *kinds, const char *own)
+{
+	struct cli	*cli = reconnect(&(struct drain){ .plan = p });
+	const char	*params[] = { kinds,
+			    p->site->children[CHILD_SUPERVISOR].pid != 0 ? "t" :
+			    "f" };
+	PGresult	*res = db_query(cli, "SELECT * FROM payonce."
+			    "end_collection(string_to_array($1, ' '), $2)", 2,
+			    params);
+	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
+
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char	*name = db_text(res, i, "name");
+
+		if (db_bool(res, i, "is_busy")) {
+			(void)strlcpy(p->busy_run, name, sizeof(p->busy_run));
+			rc = PLAN_BUSY;
+		} else if (!text_is_same(name, own))
+			cli_fail(cli, NULL, "note: this command has ended the "
+			    "background collection of %s. %s", name,
+			    db_text(res, i, "advice"));
+	}
+	PQclear(res);
+	return rc;
+}
+
 void
 drain_suspend(struct drain *d)
 {
 	const struct plan	*p = d->plan;
-	PGresult		*res = db_query(reconnect(d), "SELECT "
-				    "payonce.served_jobs($1)", 1,
-				    (const char *[]){ p->site->guest });
-	struct buf		 accounts;
+	bool			 is_noted = true;
 
 	drain_done(d);
-	buf_init(&accounts, ACCOUNTS_MAX);
-	for (size_t i = 0; i < p->nvendors; i++)
-		if (p->vendors[i].is_stored)
-			(void)buf_printf(&accounts, "%s ",
-			    p->vendors[i].account);
-	if (res != NULL && (d->accounts = buf_steal(&accounts, NULL)) != NULL)
-		d->jobs = mem_strdup(PQgetvalue(res, 0, 0));
-	buf_done(&accounts);
-	PQclear(res);
+	buf_init(&d->accounts, MESSAGE_MAX);
+	for (const struct vendor *v = p->vendors; v < p->vendors + p->nvendors;
+	    v++)
+		is_noted &= v->kinds != NULL && buf_printf(&d->accounts,
+		    "account=%s%s", v->account, v->kinds) == 0 &&
+		    buf_putc(&d->accounts, '\0') == 0;
+	if (is_noted)
+		d->served = db_query(reconnect(d), served_sql, 1,
+		    (const char *[]){ p->site->guest });
 }
 
 static bool
-has_accounts(const struct drain *d)
+has_account(const struct plan *p, const char *account, size_t len)
 {
-	const struct plan	*p = d->plan;
-	size_t			 len = 0;
-
-	for (size_t i = 0; i < p->nvendors; i++)
-		if (p->vendors[i].account[0] != '\0' &&
-		    strstr(d->accounts, p->vendors[i].account) != NULL)
-			len += strlen(p->vendors[i].account) + 1;
-	return len == strlen(d->accounts);
+	for (size_t i = 0; len > 0 && i < p->nvendors; i++)
+		if (strncmp(p->vendors[i].account, account, len) == 0)
+			return !plan_only_replays(p);
+	return false;
 }
 
-/*
- * Tells a command what it has done to the collection of these jobs, an SQL
- * array.  own is a run that is about to take over its calls, or NULL.
- */
-static void
-say_collection(const struct site *s, const char *jobs, bool continues,
-    const char *own)
+static int
+end_lost_accounts(struct drain *d, bool has_plan)
 {
-	PGresult	*res = db_query(s->cli, "SELECT coalesce(r.name, "
-	    "f.label) AS name, u.advice FROM payonce.uncollected() u LEFT JOIN "
-	    "payonce.run r USING (job_id) LEFT JOIN payonce.batch_folder f "
-	    "USING (job_id) WHERE job_id = ANY ($1) AND (r.name = $2) IS NOT "
-	    "TRUE", 2, (const char *[]){ jobs, own });
+	const char	*at = NULL;
+	struct buf	 kinds;
+	int		 rc = 0;
+
+	buf_init(&kinds, MESSAGE_MAX);
+	while (rc == 0 && (at = message_next(&d->accounts, "account", at)) !=
+	    NULL)
+		if (!has_plan || !has_account(d->plan, at, strcspn(at, " ")))
+			rc = buf_puts(&kinds, at + strcspn(at, " "));
+	rc = rc == 0 ? drain_end(d->plan, buf_text(&kinds), NULL) :
+	    EXIT_CODE_FAILED;
+	buf_done(&kinds);
+	return rc;
+}
+
+static void
+say_continued(const struct site *s, const char *jobs)
+{
+	PGresult	*res = db_query(s->cli, continued_sql, 1, &jobs);
 
 	for (int i = 0; i < PQntuples(res); i++)
-		if (!continues)
-			cli_fail(s->cli, NULL, "note: this command has ended "
-			    "the background collection of %s. %s",
-			    db_text(res, i, "name"), db_text(res, i, "advice"));
-		else if (s->guest[0] == '\0')
-			cli_fail(s->cli, NULL, "note: the sent requests of %s "
-			    "are still being collected, and count toward the "
-			    "concurrency", db_text(res, i, "name"));
+		cli_fail(s->cli, NULL, "note: the sent requests of %s are "
+		    "still being collected, and count toward the concurrency",
+		    db_text(res, i, "name"));
 	PQclear(res);
-}
-
-void
-drain_resume(struct drain *d, bool has_plan)
-{
-	const char	*jobs = d->jobs;
-	bool		 continues;
-
-	if (jobs == NULL)
-		return;
-	continues = has_plan && !plan_only_replays(d->plan) && has_accounts(d);
-	if (continues)
-		PQclear(db_query(d->plan->site->cli, "SELECT "
-		    "payonce.collect_jobs($1)", 1, &jobs));
-	say_collection(d->plan->site, jobs, continues, NULL);
-	drain_done(d);
 }
 
 int
-drain_end_kinds(struct plan *p, const char *kinds, const char *own)
+drain_resume(struct drain *d, bool has_plan)
 {
-	PGresult	*res = db_query(reconnect(&(struct drain){ .plan = p }),
-			    "SELECT * FROM payonce.stop_kinds(string_to_array("
-			    "$1, ' '))", 1, &kinds);
-	const char	*busy;
+	const struct site	*s = d->plan->site;
+	const char		*params[2];
+	int			 rc;
 
-	if (res == NULL)
-		return EXIT_CODE_FAILED;
-	busy = db_text(res, 0, "busy_run");
-	(void)strlcpy(p->busy_run, busy != NULL ? busy : "",
-	    sizeof(p->busy_run));
-	if (busy == NULL)
-		say_collection(p->site, db_text(res, 0, "jobs"), false, own);
-	PQclear(res);
-	return p->busy_run[0] != '\0' ? PLAN_BUSY : 0;
+	if (d->served == NULL)
+		return 0;
+	params[0] = db_text(d->served, 0, "jobs");
+	params[1] = db_text(d->served, 0, "keyless");
+	rc = db_count(s->cli, "SELECT payonce.await_key($2), count(*) FROM "
+	    "payonce.collect_jobs($1)", 2, params) == 1 ?
+	    end_lost_accounts(d, has_plan) : EXIT_CODE_FAILED;
+	if (rc == 0 && s->guest[0] == '\0')
+		say_continued(s, params[0]);
+	drain_done(d);
+	return rc;
 }
 
 void
 drain_done(struct drain *d)
 {
-	mem_free(d->jobs);
-	mem_free(d->accounts);
-	d->jobs = d->accounts = NULL;
+	PQclear(d->served);
+	d->served = NULL;
+	buf_done(&d->accounts);
 }
 
 static void

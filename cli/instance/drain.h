@@ -4,6 +4,8 @@
 #ifndef PAYONCE_INSTANCE_DRAIN_H
 #define PAYONCE_INSTANCE_DRAIN_H
 
+#include <libpq-fe.h>
+
 #include "cli/instance/plan.h"
 
 struct drain {
@@ -13,9 +15,9 @@ struct drain {
 	struct mono	 began_at;
 	struct mono	 requested_at;	/* a paid request was last in flight */
 	struct mono	 accepted_at;	/* a call's key was last not refused */
-	/* Of a drain that had to make way for another command, or NULL. */
-	char		*jobs;		/* an SQL array */
-	char		*accounts;	/* see struct vendor; blanks separate */
+	/* Of a drain that waits for a restart of payonced. */
+	PGresult	*served;	/* what it was collecting, or NULL */
+	struct buf	 accounts;	/* each vendor's, and then its kinds */
 };
 
 /* Starts to drain.  False if a batch's site has nothing to collect. */
@@ -25,15 +27,16 @@ bool	drain_has_calls(struct drain *);
 void	drain_remove_idle_keys(struct drain *);
 /* The workers that are running keep theirs in memory. */
 void	drain_remove_all_keys(struct drain *);
+/*
+ * Ends the collection for these kinds, which lose their key or server.  Names
+ * each run or batch with its deadline, except own, which may be NULL.  May
+ * return PLAN_BUSY.
+ */
+int	drain_end(struct plan *, const char *kinds, const char *own);
 /* Notes what is being collected, before the plan ends for another one. */
 void	drain_suspend(struct drain *);
-/* Continues that under the new plan if it can, and else says what is left. */
-void	drain_resume(struct drain *, bool has_plan);
-/*
- * Ends the collection for these kinds before their key is replaced, and says
- * what is left of each run but own, which may be NULL.  May return PLAN_BUSY.
- */
-int	drain_end_kinds(struct plan *, const char *kinds, const char *own);
+/* Restores that, and calls drain_end() for what the new plan cannot serve. */
+int	drain_resume(struct drain *, bool has_plan);
 void	drain_done(struct drain *);
 /* Earlier releases did not store when the results of a kind expire. */
 int	drain_learn_expiry(const struct site *);

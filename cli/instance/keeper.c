@@ -224,7 +224,8 @@ begin_serving(struct keeper *k, struct buf *request, bool is_batch,
 	if (rc == 0 && is_batch)
 		rc = message_get(&k->plan.request, "cancels") != NULL ?
 		    instance_hold_more(cli, guest) : instance_hold(cli, guest);
-	drain_resume(&k->drain, rc == 0);
+	if (drain_resume(&k->drain, rc == 0) != 0)
+		rc = EXIT_CODE_FAILED;
 	if (rc == 0)
 		rc = plan_only_replays(&k->plan) ?
 		    site_start_gateway(&k->site) :

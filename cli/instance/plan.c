@@ -453,7 +453,7 @@ end_replaced(struct plan *p, const struct vendor *list, size_t count,
 			run = NULL;
 	}
 	if (rc == 0 && buf_left(&kinds) > 0)
-		rc = drain_end_kinds(p, buf_text(&kinds), run);
+		rc = drain_end(p, buf_text(&kinds), run);
 	buf_done(&kinds);
 	return rc;
 }

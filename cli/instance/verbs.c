@@ -275,10 +275,8 @@ stop_gateway(struct cli *cli, struct instance *o)
 
 	cli->conf_path = o->conf;
 	if (instance_stop_buying(cli, o) == 0 && db_open(cli) == 0)
-		res = db_query(cli, "SELECT advice, (SELECT coalesce(r.name, "
-		    "f.label) FROM payonce.run r FULL JOIN "
-		    "payonce.batch_folder f USING (job_id) WHERE job_id = "
-		    "u.job_id) AS name FROM payonce.uncollected() u WHERE "
+		res = db_query(cli, "SELECT advice, payonce.command_name("
+		    "job_id) AS name FROM payonce.uncollected() WHERE "
 		    "uncollected > 0 AND (job_id IS NULL OR job_id IN (SELECT "
 		    "payonce.site_jobs($1)))", 1, (const char *[]){ o->guest });
 	for (int i = 0; i < PQntuples(res); i++)

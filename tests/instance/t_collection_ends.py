@@ -83,6 +83,35 @@ class OtherCommands(Clips):
             WHERE label = '{out}'""")
 
 
+class Runs(Clips):
+    RESTART = "--settings", "other.conf"
+
+    def leave_job(self, name, tag, **variables):
+        self.h.write("other.conf", f"# {self.id()}\n")
+        self.till.gate.clear()
+        text = self.h.run(name, *(word.replace("tag1", tag) for word in PREDICT), **variables)
+        processes.wait(lambda: tag in self.till.reached, "a poll")
+        return text
+
+    def test_another_key_ends_it_with_or_without_a_restart(self):
+        for tag, more in ("tag1", ()), ("tag2", self.RESTART):
+            self.leave_job(tag, tag)
+            text = self.h.run("neighbor", "true", more=more, REPLICATE_API_TOKEN=OTHER_KEY)
+            self.assertEqual(re.findall(r"ended the background collection of (\w+)\. 1 sent", text), [tag], text)
+            self.assert_deadline(text)
+            self.h.await_stop()
+            self.assertNotIn(("GET", f"Bearer {OTHER_KEY}"), self.seen("Authorization", tag))
+
+    def test_a_restart_continues_only_what_was_being_collected(self):
+        self.leave_job("ended", "tag3")
+        self.leave_job("continued", "tag4", REPLICATE_API_TOKEN=OTHER_KEY)
+        text = self.h.run("third", "true", more=self.RESTART, REPLICATE_API_TOKEN=OTHER_KEY)
+        self.let_it_end()
+        self.assertNotIn(("GET", f"Bearer {OTHER_KEY}"), self.seen("Authorization", "tag3"))
+        self.assertEqual(re.findall(r"of (\w+) are still being collected", text), ["continued"], text)
+        self.assertIn("succeeded", self.h.verb("list", "--job", "continued"))
+
+
 class Ends(Clips):
     def test_a_stopped_gateway(self):
         h, state = self.h, ("--state", "served")
