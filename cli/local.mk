@@ -149,6 +149,7 @@ libcli_a_SOURCES = \
 	cli/instance/needs.c \
 	cli/instance/needs.h \
 	cli/instance/network.c \
+	cli/instance/options.c \
 	cli/instance/plan.c \
 	cli/instance/plan.h \
 	cli/instance/postgres.c \

@@ -65,6 +65,7 @@ struct member {
 	bool			 is_outside;	/* of our PID namespace */
 	struct mono		 keys_until;	/* unset: while it is joined */
 	bool			 uses[SDKS];	/* like plan.vendors */
+	struct buf		 options;	/* see options_read() */
 };
 
 struct keeper {
@@ -208,9 +209,10 @@ stop_work(const struct keeper *k, const char *guest)
 }
 
 static int
-begin_serving(struct keeper *k, struct buf *request, bool is_batch,
+begin_serving(struct keeper *k, const struct member *m, struct buf *request,
     struct buf *vendors)
 {
+	const bool	 is_batch = m->role == INSTANCE_BATCH;
 	struct cli	*cli = k->site.cli;
 	const char	*guest = k->site.guest;
 	int		 rc;
@@ -220,7 +222,7 @@ begin_serving(struct keeper *k, struct buf *request, bool is_batch,
 		    "finishing its requests");
 	if ((rc = stop_work(k, guest)) != 0)
 		return rc;
-	rc = plan_begin(&k->plan, request, is_batch, vendors);
+	rc = plan_begin(&k->plan, request, &m->options, is_batch, vendors);
 	if (rc == 0 && is_batch)
 		rc = message_get(&k->plan.request, "cancels") != NULL ?
 		    instance_hold_more(cli, guest) : instance_hold(cli, guest);
@@ -267,7 +269,8 @@ find_buyer(const struct keeper *k, size_t vendor)
 
 /* A reload lets the calls in flight end in the processes that have them. */
 static int
-extend_serving(struct keeper *k, const struct buf *request, struct buf *vendors)
+extend_serving(struct keeper *k, const struct member *m,
+    const struct buf *request, struct buf *vendors)
 {
 	const pid_t	 payonced = k->site.children[CHILD_SUPERVISOR].pid;
 	struct plan	*p = &k->plan;
@@ -276,7 +279,8 @@ extend_serving(struct keeper *k, const struct buf *request, struct buf *vendors)
 
 	for (size_t i = 0; i < p->nvendors; i++)
 		p->vendors[i].is_used = find_buyer(k, i) != NULL;
-	if ((rc = plan_extend(p, request, vendors, &is_new)) == PLAN_BUSY) {
+	rc = plan_extend(p, request, &m->options, vendors, &is_new);
+	if (rc == PLAN_BUSY) {
 		clear_said();
 		(void)fprintf(stderr, "run %s awaits a response under another "
 		    "key or base URL", p->busy_run);
@@ -287,25 +291,9 @@ extend_serving(struct keeper *k, const struct buf *request, struct buf *vendors)
 	return rc;
 }
 
-/* These options belong to the supervisor, of which the commands have one. */
-static void
-say_shared(const struct keeper *k, const struct buf *request)
-{
-	const char	*first = message_get(&k->plan.request, "concurrency");
-
-	if (!text_is_same(first, message_get(request, "concurrency")))
-		cli_fail(k->site.cli, NULL, "note: simultaneous commands share "
-		    "the --concurrency of the first, which is %s",
-		    first != NULL ? first : "the default");
-	if (network_differs(request, &k->plan.request))
-		cli_fail(k->site.cli, NULL, "note: simultaneous commands share "
-		    "the proxy and the certificates of the first, which differ "
-		    "from this one's");
-}
-
 static int
-share_serving(struct keeper *k, const struct buf *request, bool is_batch,
-    struct buf *vendors)
+share_serving(struct keeper *k, const struct member *m,
+    const struct buf *request, struct buf *vendors)
 {
 	const struct member *other = find_buyer(k, SDKS);
 	const bool	 is_alone = other == NULL;
@@ -325,7 +313,7 @@ share_serving(struct keeper *k, const struct buf *request, bool is_batch,
 		enter(k, STATE_STOPPING);
 		return ask_to_wait("an earlier command's requests are ending");
 	}
-	if (conflict != NULL && is_batch)
+	if (conflict != NULL && m->role == INSTANCE_BATCH)
 		return ask_to_wait("another command is buying there");
 	if (conflict != NULL) {
 		cli_fail(k->site.cli, "wait for it to end. " SITE_OTHER_STATE,
@@ -333,14 +321,13 @@ share_serving(struct keeper *k, const struct buf *request, bool is_batch,
 		    conflict, name_command(other));
 		return EXIT_CODE_FAILED;
 	}
-	say_shared(k, request);
-	if ((rc = extend_serving(k, request, vendors)) == 0)
+	if ((rc = extend_serving(k, m, request, vendors)) == 0)
 		enter(k, STATE_SERVING);
 	return rc;
 }
 
 static int
-admit(struct keeper *k, const struct member *m, struct buf *request,
+admit(struct keeper *k, struct member *m, struct buf *request,
     struct buf *vendors)
 {
 	const enum instance_role role = m->role;
@@ -374,10 +361,11 @@ admit(struct keeper *k, const struct member *m, struct buf *request,
 	if ((rc = postgres_await(&k->site)) == 0)
 		totals_admit(&k->totals, &k->site, message_get(request,
 		    "usual"), is_batch);
-	if (rc == 0 && role >= INSTANCE_RUN)
+	if (rc == 0 && role >= INSTANCE_RUN &&
+	    (rc = options_read(&k->site, request, &m->options)) == 0)
 		rc = k->state == STATE_DATABASE ?
-		    begin_serving(k, request, is_batch, vendors) :
-		    share_serving(k, request, is_batch, vendors);
+		    begin_serving(k, m, request, vendors) :
+		    share_serving(k, m, request, vendors);
 	return rc == 0 && (VIEWERS & 1u << role) != 0 ? start_console(k) : rc;
 }
 
@@ -434,7 +422,7 @@ adopt(struct keeper *k, struct member *m, const struct buf *request)
 	clear_said();
 	if (m->role == INSTANCE_RUN && k->state == STATE_SERVING &&
 	    postgres_await(&k->site) == 0 &&
-	    (rc = extend_serving(k, request, &vendors)) == 0)
+	    (rc = extend_serving(k, m, request, &vendors)) == 0)
 		note_vendors(&k->plan, m, buf_text(&vendors));
 	reply(k, m->fd, rc, buf_text(&vendors));
 	buf_done(&vendors);
@@ -649,8 +637,10 @@ dismiss(struct keeper *k, bool may_close)
 	for (size_t i = k->count; i-- > 0;) {
 		if (may_close && k->members[i].is_leaving && is_settled)
 			fd_close(&k->members[i].fd);
-		if (k->members[i].fd == -1)
+		if (k->members[i].fd == -1) {
+			message_done(&k->members[i].options);
 			k->members[i] = k->members[--k->count];
+		}
 	}
 }
 
@@ -779,8 +769,10 @@ instance_keep(struct cli *cli, const char *state)
 	(void)!write(READY_FD, rc == 0 || k.site.is_taken ? "" : "F", 1);
 	(void)close(READY_FD);
 	k.used_at = mono_now();
-	if (rc == 0)
+	if (rc == 0) {
+		network_remove_certificates(&k.site);
 		enter(&k, STATE_DATABASE);
+	}
 	while (rc == 0 && k.state != STATE_DOWN)
 		turn(&k);
 	if (k.listen_fd != -1)

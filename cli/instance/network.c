@@ -5,8 +5,11 @@
  * A proxy's URL may have a password.  It is stored only in payonce.conf, which
  * is rewritten when the vendors' keys are removed.
  */
+#include <dirent.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/cli.h"
 #include "cli/instance/message.h"
@@ -16,8 +19,6 @@
 #include "common/process/exitcodes.h"
 #include "common/text.h"
 #include "common/transfer/proxy.h"
-
-#define CERTIFICATES	"certificates.pem"
 
 enum { HTTPS, HTTP, ALL, NO, VARIABLES };
 
@@ -106,9 +107,9 @@ put_proxy(const struct plan *p, const char *variable, struct buf *keys)
 }
 
 static int
-put_exceptions(const struct plan *p, bool is_for_http, struct buf *keys)
+put_exceptions(const struct vendor *v, bool is_for_http, struct buf *keys)
 {
-	const char	*at = find_variable(&p->request, NO), *comma = "";
+	const char	*at = find_variable(&v->options, NO), *comma = "";
 	size_t		 len;
 	int		 rc = buf_puts(keys, " no_proxy = {");
 
@@ -131,49 +132,82 @@ put_exceptions(const struct plan *p, bool is_for_http, struct buf *keys)
  * tunneled, and no proxy would do that for a plain server on loopback.
  */
 static bool
-uses_http_proxy(const struct plan *p, const char *base)
+uses_http_proxy(const struct vendor *v, const char *base)
 {
 	return strncmp(base, "http://", 7) == 0 &&
-	    find_proxy(&p->request, HTTP) != NULL &&
+	    find_proxy(&v->options, HTTP) != NULL &&
 	    !proxy_is_bypassed("127.0.0.0/8", base) &&
 	    !proxy_is_bypassed("::1", base) &&
 	    !proxy_is_bypassed("localhost", base);
 }
 
 int
-network_put_keys(const struct plan *p, const struct desc *d, const char *base,
-    struct buf *keys)
+network_put_keys(const struct plan *p, const struct vendor *v,
+    const struct desc *d, const char *base, struct buf *keys)
 {
-	const bool	 is_for_http = uses_http_proxy(p, base);
-	const char	*variable = find_proxy(&p->request, is_for_http ? HTTP :
+	const bool	 is_for_http = uses_http_proxy(v, base);
+	const char	*variable = find_proxy(&v->options, is_for_http ? HTTP :
 			    HTTPS);
+	const char	*file = message_get(&v->options, "ca_file");
 	char		 path[SITE_PATH_MAX];
 	int		 rc;
 
 	if (variable != NULL && desc_find(d, "proxy") == NULL &&
 	    ((rc = put_proxy(p, variable, keys)) != 0 ||
 	    (desc_find(d, "no_proxy") == NULL &&
-	    (rc = put_exceptions(p, is_for_http, keys)) != 0)))
+	    (rc = put_exceptions(v, is_for_http, keys)) != 0)))
 		return rc;
-	if (message_get(&p->request, "certificates") == NULL ||
-	    desc_find(d, "ca_file") != NULL)
+	if (file == NULL || desc_find(d, "ca_file") != NULL)
 		return 0;
-	(void)directory_path(p->site, CERTIFICATES, path);
+	(void)directory_path(p->site, file, path);
 	return buf_puts(keys, " ca_file = ") != 0 ||
 	    put_quoted(keys, "", path, strlen(path)) != 0 ? EXIT_CODE_FAILED :
 	    0;
 }
 
 int
-network_begin(const struct plan *p)
+network_read(const struct site *s, const struct buf *request, struct buf *ret)
 {
-	const char	*pem = message_get(&p->request, "certificates");
+	const char	*pem = message_get(request, "certificates");
+	char		 digest[SHA256_TEXT], file[48], path[SITE_PATH_MAX];
 
+	for (int i = 0; i < VARIABLES; i++)
+		if (!message_add(ret, "env", find_variable(request, i)))
+			return EXIT_CODE_FAILED;
+	if (pem == NULL)
+		return 0;
+	if (sha256_text(pem, strlen(pem), digest) != 0)
+		return EXIT_CODE_FAILED;
+	(void)snprintf(file, sizeof(file), "certificates-%.16s.pem", digest);
+	if (!message_add(ret, "ca_file", file))
+		return EXIT_CODE_FAILED;
+	/* A confined worker could not open a new file of the same name. */
+	return access(directory_path(s, file, path), R_OK) == 0 ? 0 :
+	    directory_write(s, file, pem);
+}
+
+void
+network_remove_certificates(const struct site *s)
+{
+	DIR		*dir = opendir(s->dir);
+	struct dirent	*entry;
+
+	if (dir == NULL)
+		return;
+	while ((entry = readdir(dir)) != NULL)
+		if (fnmatch("certificates-????????????????.pem", entry->d_name,
+		    0) == 0)
+			(void)unlinkat(dirfd(dir), entry->d_name, 0);
+	(void)closedir(dir);
+}
+
+void
+network_hide_variables(void)
+{
 	for (int i = 0; i < VARIABLES; i++) {
 		(void)unsetenv(names[i][0]);
 		(void)unsetenv(names[i][1]);
 	}
-	return pem != NULL ? directory_write(p->site, CERTIFICATES, pem) : 0;
 }
 
 /* put_url() has left one '@' in such a URL, and no blank. */
@@ -204,6 +238,6 @@ network_differs(const struct buf *a, const struct buf *b)
 	for (int i = 0; i < VARIABLES; i++)
 		if (!text_is_same(find_variable(a, i), find_variable(b, i)))
 			return true;
-	return !text_is_same(message_get(a, "certificates"),
-	    message_get(b, "certificates"));
+	return !text_is_same(message_get(a, "ca_file"),
+	    message_get(b, "ca_file"));
 }

@@ -63,7 +63,8 @@ write_and_load(const struct plan *p, const struct buf *text, const char *next,
 
 /* For the empty pattern, see is_for_runs in struct conf_kind. */
 static int
-put_kind(const struct plan *p, const char *name, struct buf *text)
+put_kind(const struct plan *p, const struct vendor *v, const char *name,
+    struct buf *text)
 {
 	const bool	 is_named = p->provider == NULL ||
 			    strcmp(name, p->provider) == 0;
@@ -71,7 +72,7 @@ put_kind(const struct plan *p, const char *name, struct buf *text)
 			    NULL;
 	const char	*estimate = is_named ? message_get(&p->request,
 			    "estimate") : NULL;
-	const char	*concurrency = message_get(&p->request, "concurrency");
+	const char	*concurrency = message_get(&v->options, "concurrency");
 	const char	*guest = p->site->guest;
 	char		 usual[16];
 	struct example	 e;
@@ -158,13 +159,13 @@ put_vendor(const struct plan *p, const struct vendor *v, struct buf *text)
 		if ((is_moved && base_put_keys(p, d, v->base, &keys) != 0) ||
 		    put_host(p, d, &keys) != 0 ||
 		    account_put_keys(p, v, d, &keys) != 0 ||
-		    network_put_keys(p, d, is_moved || base == NULL ||
+		    network_put_keys(p, v, d, is_moved || base == NULL ||
 		    base->nvalues == 0 ? v->base : base->values[0], &keys) !=
 		    0 || (buf_left(&keys) > 0 &&
 		    settings_put_keys(text, api, buf_text(&keys)) != 0))
 			rc = EXIT_CODE_FAILED;
 		else if ((rc = put_lookups(p, api, text)) == 0)
-			rc = put_kind(p, api, text);
+			rc = put_kind(p, v, api, text);
 	}
 	buf_done(&keys);
 	return rc;
@@ -278,11 +279,15 @@ write_key(struct plan *p, const struct vendor *v)
 	return EXIT_CODE_FAILED;
 }
 
-/* Its key may be gone, or be another one.  An export outranks an adoption. */
+/*
+ * Its key may be gone, or be another one.  An export outranks an adoption.  New
+ * options also rewrite the key, so that their command waits for the reload.
+ */
 static int
 renew_key(struct plan *p, struct vendor *known, struct vendor *v)
 {
-	const bool	 is_other = has_other_key(known, v);
+	const bool	 is_other = has_other_key(known, v) ||
+			    options_differ(&known->options, &v->options);
 
 	v->is_adopted &= known->is_adopted || !known->is_used;
 	if (known->is_stored && !is_other && known->is_adopted == v->is_adopted)
@@ -295,6 +300,9 @@ renew_key(struct plan *p, struct vendor *known, struct vendor *v)
 	mem_free(known->base);
 	known->base = v->base;
 	v->base = NULL;
+	message_done(&known->options);
+	known->options = v->options;
+	buf_init(&v->options, MESSAGE_MAX);
 	/* list_kinds() describes it anew. */
 	mem_free(known->kinds);
 	known->kinds = NULL;
@@ -315,7 +323,7 @@ store_key(struct plan *p, struct vendor *v)
 	v->is_stored = true;
 	v->key = NULL;
 	p->vendors[p->nvendors++] = *v;
-	v->base = NULL;
+	*v = (struct vendor){ .key = NULL };
 	return 0;
 }
 
@@ -463,8 +471,8 @@ end_replaced(struct plan *p, const struct vendor *list, size_t count,
  * settings are saved before any key, so that plan_end() knows its provider.
  */
 static int
-add_vendors(struct plan *p, const struct buf *request, struct buf *text,
-    struct buf *ret_vendors)
+add_vendors(struct plan *p, const struct buf *request,
+    const struct buf *options, struct buf *text, struct buf *ret_vendors)
 {
 	static struct vendor	 list[SDKS];
 	const bool		 is_given = message_get(request, "settings") !=
@@ -482,12 +490,15 @@ add_vendors(struct plan *p, const struct buf *request, struct buf *text,
 		settings_announce(p);
 	if (rc == 0)
 		vendors_hide(list, count);
-	if (rc == 0)
-		rc = end_replaced(p, list, count, message_get(request, "run"));
+	for (i = 0; rc == 0 && i < count; i++)
+		rc = options_assign(p, &list[i], find_vendor(p, list[i].name),
+		    options);
 	for (i = 0; rc == 0 && i < count; i++)
 		(void)buf_printf(ret_vendors, "%s%s", i > 0 ? " " : "",
 		    list[i].name);
-	if (rc == 0 && (rc = put_vendors(p, list, count, text)) == 0)
+	if (rc == 0 && (rc = put_vendors(p, list, count, text)) == 0 &&
+	    (rc = end_replaced(p, list, count, message_get(request,
+	    "run"))) == 0)
 		rc = write_and_load(p, text, "correct the options, or the file "
 		    "given to --settings", &conf);
 	if (rc == 0)
@@ -578,8 +589,8 @@ adopt_environment(struct plan *p)
 }
 
 int
-plan_begin(struct plan *p, struct buf *request, bool is_batch,
-    struct buf *ret_vendors)
+plan_begin(struct plan *p, struct buf *request, const struct buf *options,
+    bool is_batch, struct buf *ret_vendors)
 {
 	const char	*settings = message_get(request, "settings");
 	struct buf	 text;
@@ -598,12 +609,12 @@ plan_begin(struct plan *p, struct buf *request, bool is_batch,
 	    "file given to --settings" : "correct settings.conf in that "
 	    "directory, or give --settings FILE", &p->conf)) == 0)
 		sdks_add(p->conf);
-	if (rc == 0 && (rc = network_begin(p)) == 0 &&
-	    (rc = put_gateway(p, &text)) == 0 &&
+	network_hide_variables();
+	if (rc == 0 && (rc = put_gateway(p, &text)) == 0 &&
 	    (rc = put_decision(p, &text)) == 0)
 		rc = (p->head = mem_strdup(buf_text(&text))) == NULL ?
 		    EXIT_CODE_FAILED :
-		    add_vendors(p, &p->request, &text, ret_vendors);
+		    add_vendors(p, &p->request, options, &text, ret_vendors);
 	buf_done(&text);
 	return rc;
 }
@@ -632,7 +643,6 @@ plan_check_key(const struct plan *p, const struct buf *request)
 	return rc;
 }
 
-/* Among simultaneous runs, the first sets the options and the proxy. */
 const char *
 plan_conflict(const struct plan *p, const struct buf *request, bool is_alone)
 {
@@ -648,10 +658,11 @@ plan_conflict(const struct plan *p, const struct buf *request, bool is_alone)
 	/* One run's choice must not make a vendor store another's prompts. */
 	if (differs(p, request, "lookups"))
 		return "with another choice of --lookups";
-	if ((settings != NULL && !text_is_same(settings, p->settings != NULL ?
-	    p->settings : "")) || (is_alone && (differs(p, request,
-	    "concurrency") || differs(p, request, "estimate") ||
-	    network_differs(request, &p->request))))
+	/* A gateway's is in the kinds, where it would weaken a run's limit. */
+	if (differs(p, request, "estimate"))
+		return "with another --estimate for its gateway";
+	if (settings != NULL && !text_is_same(settings, p->settings != NULL ?
+	    p->settings : ""))
 		return "with other settings";
 	if ((is_alone || message_get(request, "listen") != NULL) &&
 	    differs(p, request, "listen"))
@@ -670,8 +681,8 @@ plan_conflict(const struct plan *p, const struct buf *request, bool is_alone)
 }
 
 int
-plan_extend(struct plan *p, const struct buf *request, struct buf *ret_vendors,
-    bool *ret_is_new)
+plan_extend(struct plan *p, const struct buf *request,
+    const struct buf *options, struct buf *ret_vendors, bool *ret_is_new)
 {
 	const size_t	 before = p->nvendors;
 	char		*old = directory_read(p->site, "payonce.conf");
@@ -685,8 +696,8 @@ plan_extend(struct plan *p, const struct buf *request, struct buf *ret_vendors,
 	if (old == NULL || buf_puts(&text, p->head) != 0 || p->settings == NULL)
 		cli_fail(p->site->cli, NULL, "%s cannot be read",
 		    p->site->conf);
-	else if ((rc = add_vendors(p, request, &text, ret_vendors)) != 0 &&
-	    rc != PLAN_BUSY && p->nvendors == before)
+	else if ((rc = add_vendors(p, request, options, &text, ret_vendors)) !=
+	    0 && rc != PLAN_BUSY && p->nvendors == before)
 		(void)directory_write(p->site, "payonce.conf", old);
 	*ret_is_new = p->needs_reload;
 	buf_done(&text);

@@ -22,6 +22,7 @@ struct vendor {
 	char	*key;			/* NULL once it is stored */
 	char	*base;			/* beside the key; "": none */
 	char	*kinds;			/* that use it, separated by blanks */
+	struct buf options;		/* see options_read() */
 	bool	 is_stored;
 	bool	 is_adopted;		/* no command has exported it */
 	bool	 is_used;		/* by a member; the keeper sets it */
@@ -54,8 +55,8 @@ enum { PLAN_BUSY = -2 };
 /* plan.c */
 
 /* Takes the request, writes payonce.conf and stores the keys. */
-int	 plan_begin(struct plan *, struct buf *request, bool is_batch,
-	    struct buf *ret_vendors);
+int	 plan_begin(struct plan *, struct buf *request,
+	    const struct buf *options, bool is_batch, struct buf *ret_vendors);
 /* Whether it serves `run --replay-only`, without keys or a payonced. */
 bool	plan_only_replays(const struct plan *);
 /* Refuses a request for the plan's provider and settings that has no key. */
@@ -69,7 +70,8 @@ const char	*plan_conflict(const struct plan *, const struct buf *request,
  * member uses.  *ret_is_new if payonced must reload.  May return PLAN_BUSY.
  */
 int	 plan_extend(struct plan *, const struct buf *request,
-	    struct buf *ret_vendors, bool *ret_is_new);
+	    const struct buf *options, struct buf *ret_vendors,
+	    bool *ret_is_new);
 /* Removes all keys, stale ones too, and writes a payonce.conf without them. */
 int	 plan_end(struct plan *);
 
@@ -139,16 +141,31 @@ int	 base_put_keys(const struct plan *, const struct desc *d,
 /* Appends gateway { }, and sets the origin. */
 int	 listen_put_section(struct plan *, struct buf *);
 
+/* options.c */
+
+/* Makes a message of a request's concurrency, proxy and certificates. */
+int	 options_read(const struct site *, const struct buf *request,
+	    struct buf *ret);
+bool	 options_differ(const struct buf *, const struct buf *);
+/* Gives them to a vendor, unless it is known to the plan and in use. */
+int	 options_assign(const struct plan *, struct vendor *,
+	    const struct vendor *known, const struct buf *options);
+
 /* network.c */
 
-/* Stores the certificates, and hides the proxy's variables from payonced. */
-int	 network_begin(const struct plan *);
+/* Its part of options_read(), which stores the certificates in a file. */
+int	 network_read(const struct site *, const struct buf *request,
+	    struct buf *ret);
+/* Removes those files, before the keeper has any member. */
+void	 network_remove_certificates(const struct site *);
+/* Takes the proxy's variables out of the environment of payonced. */
+void	 network_hide_variables(void);
 /* For a site whose keys are removed while it is still running. */
 void	 network_remove_passwords(const struct plan *);
 /* Appends the keys for a proxy and certificates that the provider d lacks. */
-int	 network_put_keys(const struct plan *, const struct desc *d,
-	    const char *base, struct buf *keys);
-/* Compares two requests. */
+int	 network_put_keys(const struct plan *, const struct vendor *,
+	    const struct desc *d, const char *base, struct buf *keys);
+/* Compares two results of options_read(). */
 bool	 network_differs(const struct buf *, const struct buf *);
 
 #endif

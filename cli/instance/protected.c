@@ -35,7 +35,7 @@ protected_put_vendor(const struct plan *p, const struct vendor *v,
 	buf_init(&keys, KEYS_MAX);
 	is_put = desc_new(v->name, &none) == 0 &&
 	    base_put_keys(p, none, v->base, &keys) == 0 &&
-	    network_put_keys(p, none, v->base, &keys) == 0 &&
+	    network_put_keys(p, v, none, v->base, &keys) == 0 &&
 	    buf_printf(text, "provider %s { %s  " SUBMIT " }\n"
 	    "kind %s { provider = %s  model = 'none' }\n", v->name,
 	    buf_text(&keys), v->name, v->name) == 0;

@@ -34,6 +34,7 @@ vendor_done(struct vendor *v)
 	mem_free_secret(v->key, v->key != NULL ? strlen(v->key) : 0);
 	mem_free(v->base);
 	mem_free(v->kinds);
+	message_done(&v->options);
 	*v = (struct vendor){ .key = NULL };
 }
 

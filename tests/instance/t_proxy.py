@@ -20,6 +20,12 @@ from home import ask, counts, finish, read_until
 
 PASSWORD = "made-up-pass'w@r#d"
 BATCH = "batch", "openai_chat", "rows.csv", "--out", "out", "--real-money", "--yes", "--prompt", "{{tag}}"
+ADOPTER = """
+import json, os, sys, urllib.request
+body = json.dumps({"model": "gpt-4o-mini", "messages": [{"role": "user", "content": sys.argv[1]}]}).encode()
+urllib.request.urlopen(urllib.request.Request(os.environ["OPENAI_BASE_URL"] + "/chat/completions", body, {
+    "Authorization": "Bearer made-up-adopted", "Content-Type": "application/json"})).read()
+"""
 
 
 @functools.cache
@@ -93,6 +99,22 @@ class Proxy(TestCase):
         self.assertEqual(self.direct.visits, 0)
         self.assertEqual(self.route("tag2"), (True, False))
         self.assertEqual(h.files_with("made-up-pass"), [])
+
+    def test_a_vendor_has_the_options_of_the_command_that_brought_its_key(self):
+        h = self.h
+        holder = h.hold(more=["--concurrency", 3], OPENAI_API_KEY=None, SSL_CERT_FILE=None)
+        adopter = "python3", "-c", ADOPTER, "tag3"
+        for command, variables in ((ask("tag1"), {"HTTPS_PROXY": None}), (ask("tag2"), {}),
+                                   (adopter, {"HTTPS_PROXY": None, "OPENAI_API_KEY": None})):
+            self.proxy.tunnels, self.direct.visits = [], 0
+            self.assertEqual(counts(h.run("second", *command, **variables)), (0, 1))
+            self.assertEqual((bool(self.proxy.tunnels), bool(self.direct.visits)), (not variables, bool(variables)))
+            self.assertRegex((h.state / "payonce.conf").read_text(), r"kind openai_chat .* = 256")
+        sharer = h.hold("sharer", more=["--concurrency", 5])
+        self.assertRegex(h.run("third", "true", HTTPS_PROXY=None), r"which is 5\n.*using openai, so calls there use its proxy")
+        self.assertIn("another --estimate", finish(h.start("payonce", "gateway", "--real-money", "--estimate", "0.01"), 1))
+        finish(sharer)
+        finish(holder)
 
     def test_exceptions_and_settings_take_precedence(self):
         self.assertEqual(self.route("tag1", NO_PROXY="a.test, localhost"), (False, True))
