@@ -56,15 +56,12 @@ struct paid_call {
 	int64_t			 parked_attempt; /* last seen parked */
 };
 
-enum replay_stage { REPLAY_PENDING = 1, REPLAY_BEGUN, REPLAY_ENDED };
-
 /* The recording that is being sent to the caller. */
 struct replay {
 	int			 fd;		/* -1: none */
 	int64_t			 attempt;	/* that it belongs to */
 	int64_t			 offset;	/* sent up to here */
 	bool			 is_abandoned;	/* by its writer */
-	enum replay_stage	 examined;	/* is sent at most; 0: any */
 	size_t			 owner_end;	/* in objects; 0: committed */
 	struct mono		 owned_at;	/* unset: no object yet */
 	size_t			 owned_files;
@@ -317,8 +314,6 @@ bool	linked_serve(struct call *, const PGresult *);
 void	replay_attempt(struct call *, int64_t attempt);
 /* The same for the recording that is open. */
 void	replay_pump(void *call);
-/* How far the recording has been written. */
-enum replay_stage replay_stage(const struct call *);
 /* Lets the client ask for a file of its task's result. */
 void	replay_own_file(struct call *, const char *id);
 /* The response no longer waits for the ownership of its object. */

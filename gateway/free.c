@@ -15,34 +15,24 @@
 
 enum { RELAY_WAIT_MS = 60000, ID_POLL_MS = 250 };
 
-/*
- * The relay keeps writing while its response is examined.  A status or an end
- * that arrives meanwhile is not sent until its own signal has been handled.
- */
 static void
 on_relay(evutil_socket_t fd, short what, void *arg)
 {
 	struct call	*c = arg;
 	char		 signals[256];
 	ssize_t		 n = read(fd, signals, sizeof(signals));
-	enum replay_stage stage;
 
 	(void)what;
 	if (n == 0 || (n == -1 && errno != EAGAIN)) {
 		c->replay.is_abandoned = true;
 		(void)event_del(c->ev_relay);
 	}
-	stage = replay_stage(c);
-	c->replay.examined = 0;
 	if (ended_intercept(c))
 		return;
-	if (stage == REPLAY_ENDED)
-		live_note_poll(c);
+	live_note_poll(c);
 	if (!live_intercept(c) && !upload_holds(c) && !storage_holds(c) &&
-	    caller_is_open(&c->caller)) {
-		c->replay.examined = stage;
+	    caller_is_open(&c->caller))
 		replay_pump(c);
-	}
 }
 
 void

@@ -221,24 +221,6 @@ has_lost_writer(const struct call *c)
 	    info.state == RECORDING_LIVE && !recording_has_writer(c->replay.fd);
 }
 
-static enum replay_stage
-stage_of(const struct recording_info *info, const struct stat *st)
-{
-	if (info->state >= RECORDING_COMPLETE && st->st_size == info->size)
-		return REPLAY_ENDED;
-	return info->state == RECORDING_PENDING ? REPLAY_PENDING : REPLAY_BEGUN;
-}
-
-enum replay_stage
-replay_stage(const struct call *c)
-{
-	struct recording_info	 info;
-	struct stat		 st;
-
-	return fstat(c->replay.fd, &st) == 0 && recording_read(c->replay.fd,
-	    &info) ? stage_of(&info, &st) : REPLAY_PENDING;
-}
-
 static void
 pump(struct call *c)
 {
@@ -253,10 +235,9 @@ pump(struct call *c)
 	/* The size first: the status line is written before the last bytes. */
 	if (!caller_is_open(&c->caller) || fstat(c->replay.fd, &st) == -1 ||
 	    !recording_read(c->replay.fd, &info) ||
-	    strcmp(info.token, c->token) != 0 || (c->replay.examined != 0 &&
-	    stage_of(&info, &st) > c->replay.examined))
+	    strcmp(info.token, c->token) != 0)
 		return;
-	is_ended = stage_of(&info, &st) == REPLAY_ENDED;
+	is_ended = info.state >= RECORDING_COMPLETE && st.st_size == info.size;
 	own(c, info.object);
 	own_files(c, info.object);
 	if (c->caller.state == CALLER_WAITING &&
