@@ -128,6 +128,15 @@ keys_check_exported(const struct attempt *a)
 }
 
 bool
+keys_were_refused(void)
+{
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
+		if (keyring_find(s->vendor)->was_refused)
+			return true;
+	return false;
+}
+
+bool
 keys_print_closing(const struct attempt *a)
 {
 	const struct ring_key	*k, *last = NULL;

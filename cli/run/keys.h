@@ -19,6 +19,8 @@ void	keys_print_refusal(const struct attempt *, const char *vendor,
 void	keys_print_remedy(const char *holder);
 /* Refuses to start a run whose exported key is so refused; 0 or an exit code */
 int	keys_check_exported(const struct attempt *);
+/* Whether a key that the program has sent was so refused. */
+bool	keys_were_refused(void);
 /* Repeats the refusals of adopted keys; false if there was none. */
 bool	keys_print_closing(const struct attempt *);
 

@@ -236,7 +236,8 @@ run_command(struct attempt *a, char **argv)
 	a->is_interrupted = WIFSIGNALED(status) && WTERMSIG(status) == SIGINT;
 	is_whole = is_whole && report_count(a, "refused") +
 	    report_count(a, "parked") == 0;
-	if (status == 0 && a->choices.is_strict && !is_whole)
+	if (status == 0 && ((a->choices.is_strict && !is_whole) ||
+	    keys_were_refused()))
 		return NOT_WHOLE;
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }

@@ -165,8 +165,8 @@ class Adoption(testcase.TestCase):
         # This run would lose the response that it has.
         self.shell(script(["fetch"], draw("before")), 1, name="before", FAL_KEY="second-key")
         again = re.search(r"would be bought again\n.*\n +(.*)", self.err)[1]
-        self.assertEqual(statuses(self.shell(script(["fetch"], draw("before", "second-key")), name="before")), [424])
-        self.assertRegex(self.err, "`payonce run owner` .process .*wait for it to end")
+        self.assertEqual(statuses(self.shell(script(["fetch"], draw("before", "second-key")), 75, name="before")), [424])
+        self.assertRegex(self.err, r"(?s)could not adopt.*`payonce run owner` .process .*wait for it to end.*run before .*; 1 refused\n$")
         self.assertEqual(keys_at("before"), ["second-key"])
         for variables in {}, {"FAL_KEY": FAL}:
             self.shell(script(["fetch"], draw("same", FAL)), **variables)
