@@ -10,6 +10,7 @@
 #include "cli/run/keyring.h"
 #include "cli/run/preload.h"
 #include "cli/vendors/sdks.h"
+#include "common/mem.h"
 #include "provider/token.h"
 
 enum { HOSTS_COUNTED = 64, HOSTS_SHOWN = 3, HOST_LEN = 344 };
@@ -79,6 +80,8 @@ bypass_has_hosts(const struct attempt *a)
 	FILE		*channels = bypass_open_note(a, ".channels");
 
 	if (channels == NULL)
+		channels = bypass_open_note(a, ".bun-fetch");
+	if (channels == NULL)
 		return read_hosts(a, hosts) > 0;
 	(void)fclose(channels);
 	return true;
@@ -103,6 +106,24 @@ print_hosts(const struct attempt *a)
 	for (size_t i = 0; i < shown; i++)
 		again_print(stderr, &(struct again){ .option = "--protect",
 		    .value = hosts[i].name });
+}
+
+static void
+print_bun_fetch(const struct attempt *a)
+{
+	FILE	*file = bypass_open_note(a, ".bun-fetch");
+	char	 path[PATH_MAX], *shown = NULL;
+
+	if (file == NULL)
+		return;
+	if (fgets(path, sizeof(path), file) != NULL)
+		shown = term_clean(path);
+	(void)fclose(file);
+	(void)fprintf(stderr, "payonce: warning: %s mentions Bun.fetch, whose "
+	    "calls payonce cannot see. If they go to a vendor's own address, "
+	    "no limit counts them, and a rerun buys them again. Use the global "
+	    "fetch instead.\n", shown != NULL ? shown : "the program");
+	mem_free(shown);
 }
 
 /* The variable of a key that was not replaced, if no module was loaded. */
@@ -134,6 +155,7 @@ bypass_print(const struct attempt *a)
 		return false;
 	print_hosts(a);
 	channels_print(a);
+	print_bun_fetch(a);
 	if (*text_of(report_member(a, "without_preload"), "", runtime) != '\0')
 		(void)fprintf(stderr, "payonce: warning: a %s process ran "
 		    "without the preload, so payonce has seen only its calls "

@@ -69,6 +69,25 @@ const watchers = {
   },
 };
 
+/** @type {Set<string>} */
+const searched = new Set();
+
+/** Bun.fetch can be neither replaced nor watched, so the loaded sources are searched for its name. */
+function searchSources() {
+  const fs = require("node:fs");
+  const use = /\bBun(\??\.fetch\b|\[["']fetch["'])|\bfetch\b[^{}]{0,200}}\s*(=\s*Bun\b|(from|=\s*require\()\s*["']bun["'])/;
+  for (const path of ["the command line", ...Object.keys(require.cache)])
+    try {
+      if (searched.has(path) || path.startsWith(__dirname)) continue;
+      searched.add(path);
+      if (use.test(/\.[cm]?[jt]sx?$|\/\w+$/.test(path) ? fs.readFileSync(path, "latin1") : process.execArgv.join(" ")))
+        return fs.writeFileSync(`${require("./map.cjs").map.notes}/.bun-fetch`, path, { flag: "wx" });
+    } catch {}
+}
+
+// A process that is killed has no exit event.
+setTimeout(searchSources, 200).unref();
+process.on("exit", searchSources);
 globalThis.WebSocket = watched(globalThis.WebSocket, seeSocket);
 for (const [names, watch] of Object.entries(watchers))
   for (const name of names.split(" "))

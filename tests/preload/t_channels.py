@@ -92,6 +92,14 @@ class Channels(testcase.TestCase):
             "fal.run (node-fetch", "queue.fal.run (node-fetch", "api.bfl.ai (undici", "other.example (undici", "api.openai.com (node:https")))
         self.assertEqual((err.count("--keep"), err.count("--keep OPENAI_API_KEY")), (1, 1))
 
+    def test_bun_fetch_is_named(self):
+        (studio.dir / "main.ts").write_text('import "./part.ts";')
+        for text, is_named in ("await Bun.fetch", True), ('import { fetch as send } from "bun"; await send', True), ("await fetch", False):
+            (studio.dir / "part.ts").write_text(text + '("https://fal.run/public");')
+            err = self.go("bun", "main.ts")
+            self.assertEqual(["part.ts mentions Bun.fetch" in err, err.endswith("may be incomplete\n")], [is_named] * 2, err)
+        self.assertIn("the command line mentions Bun.fetch", self.go("bun", "-e", 'Bun.fetch("https://fal.run/public")'))
+
     def test_the_dns_interceptor_pays_once(self):
         self.assertEqual([counts(self.go("node", "-e", RESOLVED)) for _ in range(2)], [(0, 1), (1, 0)])
         self.assertEqual([seen.key for seen in studio.till.seen if b"tag-resolved" in seen.body], [KEYS["FAL_KEY"]])
