@@ -293,6 +293,10 @@ admit_paid(struct call *c)
 {
 	c->run.step = c->route.is_unlisted || c->run.former != NULL ?
 	    RUN_ROUTE : c->run.name[0] != '\0' ? RUN_TAKE : RUN_NONE;
+	/* For run_awaits_stream() in SQL. */
+	if (c->order.is_stream && !paid_awaits_result(c))
+		count_request(c->gateway, &c->run, c->client, "streamed",
+		    c->route.kind->name);
 	probe_twins(c);
 	call_move(c, CALL_ADMIT);
 }

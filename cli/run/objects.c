@@ -66,6 +66,15 @@ print_missing(const struct attempt *a, bool has_failed)
 		again_print(stderr, &(struct again){ .option = NULL });
 		return true;
 	}
+	if (!is_true(report_member(a, "missing/is_for_call"))) {
+		(void)fprintf(stderr, "  payonce has no final copy, and no new "
+		    "paid call has needed it. Let the program skip it, or see "
+		    "\"Objects\" in payonce-run(1) to replace task %s, which "
+		    "buys ", task);
+		print_bill(report_member(a, "missing"));
+		(void)fputs(" again.\n", stderr);
+		return true;
+	}
 	if (later > 0)
 		(void)fprintf(stderr, "  Uploads that it has not reached may "
 		    "be gone too. If it has no new call for those, leave out "
@@ -134,6 +143,12 @@ print_failed(const struct attempt *a)
 bool
 objects_print(const struct attempt *a, bool has_failed)
 {
+	char	 path[TEXT_MAX];
+
+	if (*text_of(report_member(a, "recalled"), "", path) != '\0' &&
+	    !a->choices.only_replays)
+		(void)fprintf(stderr, "payonce: the provider no longer shows "
+		    "%s, so the program got what this run last saw.\n", path);
 	(void)objects_print_unused_batch(a);
 	return print_missing(a, has_failed) || print_stale(a) ||
 	    print_failed(a);

@@ -184,6 +184,13 @@ note_unlisted(struct call *c, const struct answer *a)
 		    UNLISTED_FAILED ? "failed" : "failed_free", c->route.bare);
 }
 
+/* As are the results of a vendor batch. */
+static bool
+is_json_lines(const char *text)
+{
+	return text[0] == '{' && strstr(text, "}\n{") != NULL;
+}
+
 /*
  * The text is kept as it came, since the program's next call may quote it.  A
  * path at which a POST would not be stored may return credentials.
@@ -197,7 +204,8 @@ note_object(struct call *c, const struct answer *a)
 	if (c->run.is_about_object && a->status == 200 &&
 	    a->body_len <= KEPT_MAX && strlen(a->body) == a->body_len &&
 	    text_valid_len(a->body, a->body_len) == a->body_len &&
-	    jtext_clean(a->body, a->body_len, &clean) == 0 &&
+	    (jtext_clean(a->body, a->body_len, &clean) == 0 ||
+	    is_json_lines(a->body)) &&
 	    unlisted_classify(c->route.provider, "POST", c->route.bare) !=
 	    UNLISTED_LIVE)
 		count_seen(c, a->body);

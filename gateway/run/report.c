@@ -12,8 +12,8 @@
 #include "gateway/pipeline.h"
 #include "provider/forward.h"
 
-/* A program may see a job fail one poll interval before our worker does. */
-enum { SETTLE_MS = 1500, FAILURE_MS = 8000 };
+/* A program may see a job end one poll interval before our worker does. */
+enum { SETTLE_MS = 1500, FAILURE_MS = 11000 };
 enum { POLL_MS = 10, PARAMETER_MAX = 1 << 20 };
 
 static bool

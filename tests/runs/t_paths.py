@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import shutil
+import re
 import signal
 import unittest
 
@@ -209,10 +210,16 @@ class Objects(Base):
 
     def test_the_batch_or_its_output_is_gone(self):
         text = self.CREATE % "" + "send GET /batches/$id; send GET /files/file${id#made}/content"
-        shop.deleted.add(self.script(text)[0].split()[1])
-        self.assert_redo(self.script(text, 3)[1], 2)
-        shop.deleted.add(self.charges[-1].replace("made", "file"))
-        self.assert_redo(self.script(text, 3)[1], 3)
+        self.script(self.CREATE % "")
+        for charges, gone in (2, "made"), (3, "file"):
+            shop.deleted.add(self.charges[-1].replace("made", gone))
+            err = self.script(text, 3)[1]
+            self.assertNotIn("--redo", err)
+            task = re.search(r"(?s)deleted or has expired.*replace task (\d+), which buys 1 call", err)[1]
+            for _ in range(2):
+                self.script(self.CREATE % "", more=["--redo", task])
+                self.assertEqual(len(self.charges), charges)
+        self.script(text)
 
 
 need(os.environ.get("PAYONCE_SDK_PYTHON"), "PAYONCE_SDK_PYTHON is not set")

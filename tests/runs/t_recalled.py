@@ -8,7 +8,6 @@ import threading
 import unittest
 
 import rig
-from harness import processes
 from harness.server import Scripted
 from harness.testcase import TestCase
 
@@ -43,6 +42,12 @@ url += "/" + json.load(send(url, {"name": sys.argv[1]}))["id"]
 for _ in range(int(sys.argv[2])):
     print(send(url).read(), send(url + "/files?limit=5").read())
 """
+RESULTS = SEND + """
+base = os.environ["OPENAI_BASE_URL"]
+batch = json.load(send(base + "/batches", {"endpoint": "/v1/responses"}))["id"]
+url = base + "/files/" + json.load(send(f"{base}/batches/{batch}"))["output_file_id"]
+print(send(url + "/content").read(), send(url, method="DELETE").status)
+"""
 STREAMS = SEND + """
 for base, key in (os.environ["REPLICATE_BASE_URL"], os.environ["PAYONCE_KEY"]), (os.environ["VENDOR"], "made-up-replicate"):
     for shape in "plain", "terse", "below", "waited":
@@ -55,6 +60,7 @@ class Vendor(Scripted):
     def __init__(self):
         super().__init__(None)
         self.gate, self.objects, self.numbers, self.charges = threading.Event(), {}, itertools.count(), 0
+        self.streamed = set()
 
     def make(self, text=""):
         self.objects[name := f"gen{next(self.numbers)}x"] = text
@@ -78,7 +84,10 @@ class Vendor(Scripted):
                 "message": f"You do not have permission to access the File {name} or it may not exist."}}
         if command == "start":
             return 200, {"x-goog-upload-url": f"{self.url}{path}?upload_id=u{next(self.numbers)}&upload_protocol=resumable"}, ""
+        if path.endswith("/content"):
+            return 200, {"Content-Type": "application/octet-stream"}, f'{{"a": "{name}"}}\n{{"b": 2}}\n'
         if "/stream" in path:
+            self.streamed.add(name)
             return 200, {"Content-Type": "text/event-stream"}, f"event: output\ndata: {name}\n\nevent: done\ndata: {{}}\n\n"
         return 200, JSON, {"file": self.file(self.make(), "PROCESSING")} if command else self.answer(request, name)
 
@@ -92,7 +101,9 @@ class Vendor(Scripted):
         elif path.endswith("/predictions"):
             return self.prediction(self.make(shape := json.loads(request.body)["input"]["prompt"]), shape == "waited")
         elif "/predictions/" in path:
-            return self.prediction(name, True)
+            return self.prediction(name, name in self.streamed)
+        elif "/batches" in path:
+            return {"status": "completed", "output_file_id": self.objects[name]} if name else {"id": self.make(self.make())}
         elif "/vector_stores" in path:
             return {"status": self.objects[name], "path": path} if name else {"id": self.make(json.loads(request.body)["name"])}
         return self.file(name, "ACTIVE")
@@ -140,16 +151,30 @@ class Recalled(TestCase):
         for more in [], ["--replay-only"]:
             self.assertEqual(self.go(STORE, "completed", 1, more=more), first)
 
-    def test_no_poll_is_endless(self):
-        for status, most in ("in_progress", 0), ("brewing", 30):
-            self.go(STORE, status, 1, bought=1)
+    def test_an_unfinished_status_is_repeated_but_no_poll_is_endless(self):
+        for status, most in ("in_progress", 3), ("brewing", 30):
+            first = self.go(STORE, status, 1, bought=1)
             vendor.objects.clear()
+            self.assertEqual(self.go(STORE, status, 1), first)
+            self.assertIn("got what this run last saw", self.err)
             self.assertLessEqual(self.go(STORE, status, 100, status=1).count("\n"), most)
-            self.assertIn("--redo", self.err)
+            self.assertNotIn("--redo", self.err)
+            task = re.search(r"replace task (\d+)", self.err)[1]
+            for bought in 1, 0:
+                self.go(STORE, status, 1, more=["--redo", task], bought=bought)
+
+    def test_the_results_of_a_batch_that_the_program_deletes(self):
+        first = self.go(RESULTS, bought=1)
+        for _ in range(2):
+            self.assertEqual(self.go(RESULTS), first)
+            vendor.objects.clear()
 
     def test_streams(self):
+        """The polls are as rare as after a long stream, and the vendor forgets its jobs when the command ends."""
+        settings = site.settings.read_text()
+        self.addCleanup(site.settings.write_text, settings)
+        site.settings.write_text(settings + "provider replicate { poll { interval = 5 } }\n")
         first = self.go(STREAMS, bought=8)
-        processes.wait(lambda: not site.keepers(), "the jobs to be collected")
         vendor.objects.clear()
         self.assertEqual(self.go(STREAMS), first)
 

@@ -346,6 +346,20 @@ BEGIN
 		WHERE h.left_at IS NULL) LIMIT 1);
 END $$;
 
+-- Whether the program may have read an open job's stream to its end at the vendor, as at
+-- Replicate.  The next poll then gets the result from which a rerun's stream is made.
+CREATE OR REPLACE FUNCTION payonce.run_awaits_stream(p_job bigint, p_attempt text)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.run_attempt a
+	      JOIN payonce.run_refusal f USING (job_id, attempt)
+	      JOIN payonce.generation_task t ON t.kind = f.path
+	     WHERE a.job_id = p_job AND a.attempt = p_attempt AND a.serves_all AND a.killed_at IS NULL
+	       AND f.code = 'streamed' AND t.job_id + 0 = p_job AND t.status = 'SUBMITTED');
+END $$;
+
 -- GET and PUT /run/NAME/ATTEMPT, with the query's parameters in o.  is_running: a
 -- response has reached its caller but not yet its row, so the cost will change.
 -- p_is_last: the gateway will not ask again even then.  p_keys: the digests of its keys.
@@ -402,7 +416,7 @@ BEGIN
 		WHERE f.address IS NOT NULL),
 	    'refused', (SELECT coalesce(sum(f.calls), 0) FROM payonce.run_refusal f
 		WHERE f.job_id = v_job AND f.attempt = p_attempt
-		  AND f.code NOT IN ('passed', 'missing', 'recalled', 'deleted', 'without_preload')),
+		  AND f.code NOT IN ('passed', 'missing', 'recalled', 'deleted', 'streamed', 'without_preload')),
 	    'without_preload', (SELECT min(f.path) FROM payonce.run_refusal f
 		WHERE f.job_id = v_job AND f.attempt = p_attempt AND f.code = 'without_preload'),
 	    'causes', (SELECT coalesce(jsonb_agg(s), '[]') FROM (
@@ -410,7 +424,7 @@ BEGIN
 		    count(nullif(f.path, '')) AS paths
 		  FROM payonce.run_refusal f
 		 WHERE f.job_id = v_job AND f.attempt = p_attempt
-		   AND f.code NOT IN ('missing', 'recalled', 'deleted', 'without_preload')
+		   AND f.code NOT IN ('missing', 'recalled', 'deleted', 'streamed', 'without_preload')
 		 GROUP BY 1 ORDER BY 1) s));
 	-- What the advice for a refusal depends on; see cli/run/refusals.c.
 	IF (body->>'refused')::int > 0 THEN
@@ -423,7 +437,8 @@ BEGIN
 			 ORDER BY t.id LIMIT 100));
 	END IF;
 	body := body || payonce.run_uncounted(v_job, p_attempt, o);
-	awaits_failure := is_running AND payonce.run_awaits_failure(v_job, p_attempt);
+	awaits_failure := is_running AND (payonce.run_awaits_failure(v_job, p_attempt)
+	    OR payonce.run_awaits_stream(v_job, p_attempt));
 	IF o ? 'redo' THEN
 		body := body || jsonb_build_object('redo_last', (
 		    SELECT jsonb_build_object('task', a.redo_last, 'is_new', NOT EXISTS (
@@ -435,6 +450,8 @@ BEGIN
 	IF o ? 'settled' AND (p_is_last OR NOT is_running) THEN
 		body := body || payonce.run_stops(v_job, p_attempt) || jsonb_build_object(
 		    'missing', payonce.run_missing(v_job, p_attempt, p_keys),
+		    'recalled', (SELECT min(f.path) FROM payonce.run_refusal f
+			WHERE (f.job_id, f.attempt, f.code) = (v_job, p_attempt, 'recalled')),
 		    'difference', (SELECT to_jsonb(d)
 			FROM payonce.run_difference(v_job, p_attempt, p_labels) d),
 		    'limits', payonce.run_limit_reports(v_job, p_attempt),

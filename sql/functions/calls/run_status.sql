@@ -13,6 +13,7 @@ BEGIN
 	    WHERE w <> '' AND payonce.run_object_is_gone(p_job, w) IS NOT NULL);
 END $$;
 
+-- The files that a vendor batch's status names become objects of the call that has made it.
 CREATE OR REPLACE FUNCTION payonce.run_keep_status(p_client text, p_name text, p_url text,
     p_response text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
@@ -24,6 +25,13 @@ BEGIN
 	 WHERE j.dedupe_key = payonce.run_job_key(p_client, p_name) FOR KEY SHARE SKIP LOCKED
 	    ON CONFLICT (job_id, url) DO UPDATE
 	   SET response = excluded.response, reads = s.reads + 1;
+	INSERT INTO payonce.call_object (id, client, kind, task_id)
+	SELECT f.id[2], o.client, o.kind, o.task_id FROM payonce.call_object o,
+	    regexp_matches(p_response,
+		'"(output_file_id|error_file_id|responsesFile)":\s*"(?:files/)?([\w-]{1,200})"', 'g') f(id)
+	 WHERE o.id = split_part(p_url, '/', -1) COLLATE "C" AND o.client = p_client
+	   AND o.task_id IS NOT NULL
+	    ON CONFLICT DO NOTHING;
 END $$;
 
 -- An upload as its own response describes it, for a run that has kept no status.  Gemini
@@ -44,7 +52,7 @@ BEGIN
 	RETURN v_file::text;
 END $$;
 
--- A program would poll such a status for ever.
+-- A program might poll such a status for ever.
 CREATE OR REPLACE FUNCTION payonce.is_unfinished_status(v jsonb) RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$
 	SELECT (v->>'done' = 'false' OR coalesce(v->>'status', v->>'state',
@@ -69,6 +77,7 @@ DECLARE
 	v_maker	payonce.generation_task;
 	v_key	text;
 	v_reads	bigint;
+	v_most	bigint;
 BEGIN
 	is_about_object := p_method = 'GET' AND v_objects <> '{}';
 	IF NOT is_about_object THEN
@@ -93,12 +102,16 @@ BEGIN
 		last_seen := coalesce(payonce.run_upload_status(v_upload), CASE
 		    WHEN v_path = v_maker.model || '/' || v_objects[1] THEN v_maker.result->>'output' END);
 	END IF;
-	-- Other vendors have other words, so a program that keeps asking gets the miss after all.
-	IF payonce.is_unfinished_status(payonce.safe_jsonb(last_seen)) OR EXISTS (
-	    SELECT FROM payonce.run_refusal f
-	     WHERE (f.job_id, f.attempt, f.code, f.path) = (v_job, p_attempt, 'recalled', left(v_path, 200))
-	       AND f.calls > 20 + greatest(v_reads,
-		(SELECT count(*) FROM payonce.run_namers(v_job, v_objects[1])))) THEN
+	IF last_seen IS NULL THEN
+		RETURN;
+	END IF;
+	-- A program may read an unfinished status and go on, or wait for it to change.  Other vendors
+	-- have other words for it, so any program that keeps asking gets the miss after all.
+	SELECT count(*) INTO v_most FROM payonce.run_namers(v_job, v_objects[1]);
+	v_most := CASE WHEN payonce.is_unfinished_status(payonce.safe_jsonb(last_seen))
+	    THEN greatest(v_most, least(coalesce(v_reads, 0), 3)) ELSE 20 + greatest(v_most, v_reads) END;
+	IF v_most <= (SELECT coalesce(sum(f.calls), 0) FROM payonce.run_refusal f
+	    WHERE (f.job_id, f.attempt, f.code, f.path) = (v_job, p_attempt, 'recalled', left(v_path, 200))) THEN
 		last_seen := NULL;
 	END IF;
 END $$;
