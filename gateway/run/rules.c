@@ -176,7 +176,8 @@ rules_admit(struct call *c)
 	call_send(c, "SELECT * FROM payonce.run_route($1, $2, $3, ARRAY["
 	    "split_part($4, '?', 1), split_part($5, '?', 1), "
 	    "split_part($6, '?', 1)], $7, $8, $9, $11) LEFT JOIN "
-	    "payonce.run_recall($1, $2, $3, $10, $4) ON true", 11,
+	    "payonce.run_recall($1, $2, $3, $10, $4, "
+	    "string_to_array($12, ' ')) ON true", 12,
 	    (const char *[]){ c->client, c->run.name, c->run.attempt,
 	    c->route.bare, below, c->run.former,
 	    c->route.is_unlisted || c->run.former != NULL ? "t" : "f",
@@ -184,6 +185,6 @@ rules_admit(struct call *c)
 	    c->type == CALL_PAID ? "f" : "t",
 	    c->route.url.what == SERVED_FREE ?
 	    gateway_method(c->caller.request) : NULL,
-	    c->route.is_prefixed ? c->route.kind->prefix : NULL }, NULL,
-	    on_rules);
+	    c->route.is_prefixed ? c->route.kind->prefix : NULL,
+	    buf_text(&c->gateway->key_digests) }, NULL, on_rules);
 }

@@ -62,9 +62,9 @@ LANGUAGE sql IMMUTABLE AS $$
 $$;
 
 -- For a free request of the gateway's owner.  is_about_object: it is a GET whose response
--- is to be kept.  last_seen is the response in case it misses, or NULL.
+-- is to be kept.  last_seen is the response in case it misses, or NULL.  p_keys: as in run_missing().
 CREATE OR REPLACE FUNCTION payonce.run_recall(p_client text, p_name text, p_attempt text,
-    p_method text, p_url text, OUT is_about_object boolean, OUT last_seen text)
+    p_method text, p_url text, p_keys text[], OUT is_about_object boolean, OUT last_seen text)
 LANGUAGE plpgsql STRICT SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
@@ -108,8 +108,11 @@ BEGIN
 	-- A program may read an unfinished status and go on, or wait for it to change.  Other vendors
 	-- have other words for it, so any program that keeps asking gets the miss after all.
 	SELECT count(*) INTO v_most FROM payonce.run_namers(v_job, v_objects[1]);
-	v_most := CASE WHEN payonce.is_unfinished_status(payonce.safe_jsonb(last_seen))
-	    THEN greatest(v_most, least(coalesce(v_reads, 0), 3)) ELSE 20 + greatest(v_most, v_reads) END;
+	v_most := CASE WHEN NOT payonce.is_unfinished_status(payonce.safe_jsonb(last_seen))
+	    THEN 20 + greatest(v_most, v_reads)
+	    -- The earlier key may still get the result.
+	    WHEN payonce.run_has_other_key(v_job, v_objects[1], v_maker.id, p_keys) THEN 0
+	    ELSE greatest(v_most, least(coalesce(v_reads, 0), 3)) END;
 	IF v_most <= (SELECT coalesce(sum(f.calls), 0) FROM payonce.run_refusal f
 	    WHERE (f.job_id, f.attempt, f.code, f.path) = (v_job, p_attempt, 'recalled', left(v_path, 200))) THEN
 		last_seen := NULL;
