@@ -532,6 +532,7 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	buf_init(&b.prompt.schema, INPUT_BYTES_MAX);
 	buf_init(&b.prompt.closed, INPUT_BYTES_MAX);
 	buf_init(&b.folder.moves, SIZE_MAX / 4);
+	buf_init(&b.match.moves, SIZE_MAX / 4);
 	rc = run(&b, &o, is_real);
 	output_print_moves(&b);
 	buf_done(&b.folder.moves);
@@ -541,6 +542,7 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	mem_free(o.kind);
 	mem_free(b.match.predecessors);
 	mem_free(b.match.shifts);
+	buf_done(&b.match.moves);
 	former_done(&b);
 	encoding_done(&b);
 	rows_done(&b);

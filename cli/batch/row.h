@@ -33,7 +33,8 @@ struct slot {
 	int64_t		row_id, holder;	/* see payonce.batch_match() */
 	int		take;		/* that --take names; or 0 */
 	bool		is_numbered;	/* its name is only its position */
-	bool		is_redone, is_taken, drops_choice;
+	bool		is_redone, drops_choice;
+	bool		has_former_number;	/* see former.c */
 	struct sheet_source source;	/* see source.c */
 	uint32_t	number;		/* see key_count(); 0: it is named */
 	int64_t		digest;		/* as enqueued */

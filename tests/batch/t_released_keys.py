@@ -117,6 +117,17 @@ class Keys(TestCase):
         send_call("/run/night/b", BODY, {})
         self.assertEqual(rig.bought, [])
 
+    def test_equal_rows_beside_a_misread_one(self):
+        def start(*rows):
+            rig.batch("chat", "\n".join(["name,text", *rows]), "beside", "--prompt", "Say {{text}}")
+            return {name: row["task"] for name, row in rig.results("beside").items()}
+
+        tasks = start("A,same", "B,same", "C,other")
+        rig.sql(f"""UPDATE payonce.batch_task SET print = 1 WHERE task_id = {tasks["C"]};
+            UPDATE payonce.generation_task SET dedupe_key = 'misread' WHERE id = {tasks["C"]}""")
+        del tasks["A"]
+        self.assertEqual((start("B,same", "C,other"), rig.bought), (tasks, []))
+
     def test_rows(self):
         """Where an earlier release made other keys, the tasks are changed to look like its own."""
         for name, releases in json.loads(saved("keys.json"))["rows"].items():

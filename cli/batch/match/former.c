@@ -23,7 +23,7 @@ enum reading {
 };
 
 /* For key_count(); each reading has one more. */
-enum { OWN = 1, HIGHEST, FIRST_READING };
+enum { OWN = 1, HIGHEST, MISREAD, FIRST_READING };
 
 /* A row as it was read then, if that differs. */
 struct variant {
@@ -305,6 +305,32 @@ renumber(struct batch *b)
 	return true;
 }
 
+/*
+ * Those numbers hold only for a misread row and for its equals, then or now.
+ * The first pass notes their requests, and the second finds the equals.
+ */
+static bool
+mark_numbered(struct batch *b)
+{
+	for (size_t n = 0; n < 2 * b->nrows; n++) {
+		const size_t	 row = n % b->nrows;
+		struct slot	*s = &b->slots[row];
+		uint64_t	 prints[4 + READINGS] = { s->print,
+		    s->trimmed_print, s->bare_prints[0], s->bare_prints[1] };
+		size_t		*count;
+
+		for (int i = 0; i < READINGS; i++)
+			prints[4 + i] = b->match.former->variants[row][i].hash;
+		for (int i = 0; i < 4 + READINGS; i++) {
+			if ((count = key_count(b, prints[i], MISREAD)) == NULL)
+				return false;
+			*count += prints[i] != 0 && former_differs(b, row);
+			s->has_former_number |= *count > 0;
+		}
+	}
+	return true;
+}
+
 int
 former_read(struct batch *b)
 {
@@ -325,7 +351,7 @@ former_read(struct batch *b)
 	if (!take_sources(b))
 		return fail(b);
 	if (ftello(f->spool) > 0)
-		return renumber(b) ? 0 : fail(b);
+		return renumber(b) && mark_numbered(b) ? 0 : fail(b);
 	former_done(b);
 	return 0;
 }

@@ -105,24 +105,31 @@ query(struct batch *b, bool ignores_signatures)
 	return res;
 }
 
-/* Each step has a key of its own, and former.c numbers misread sheets. */
+/* Steps are bought one by one, and a misread row's key hashes other cells. */
 static bool
-goes_by_keys(const struct batch *b)
+goes_by_keys(const struct batch *b, const struct slot *s)
 {
-	return b->request.has_steps || b->match.former != NULL;
+	return b->request.has_steps || s->has_former_number;
 }
 
 static int
 take_match(struct batch *b, struct slot *s, const PGresult *res, int i)
 {
+	const char	*move = db_text(res, i, "move");
+
 	s->row_id = db_i64(res, i, "row_id", 0);
 	s->holder = db_i64(res, i, "holder", 0);
 	s->drops_choice = db_bool(res, i, "drops_choice");
-	s->is_taken = db_bool(res, i, "is_taken") && !goes_by_keys(b);
-	if (s->number > 0 && !goes_by_keys(b))
-		s->number = (uint32_t)db_i64(res, i, "number", s->number);
 	b->match.moved += db_bool(res, i, "has_moved");
-	return db_bool(res, i, "is_stale") ? takes_refuse_stale(b, s) : 0;
+	if (db_bool(res, i, "is_stale"))
+		return takes_refuse_stale(b, s);
+	if (goes_by_keys(b, s))
+		return 0;
+	if (s->number > 0)
+		s->number = (uint32_t)db_i64(res, i, "number", s->number);
+	return move == NULL || buf_printf(&b->match.moves, "%s%s",
+	    buf_left(&b->match.moves) > 0 ? "," : "", move) == 0 ? 0 :
+	    output_fail(b);
 }
 
 static int
@@ -169,7 +176,7 @@ match_put(const struct batch *b, size_t row, struct buf *out)
 	return put(out, "is_numbered", s->is_numbered) &&
 	    put_prints(b, s, true, out) &&
 	    buf_printf(out, "\"row_id\":%lld,", (long long)s->row_id) == 0 &&
-	    (goes_by_keys(b) ? put(out, "any_signature",
+	    (goes_by_keys(b, s) ? put(out, "any_signature",
 	    b->match.ignores_signatures && s->bare_prints[0] != 0) :
 	    put(out, "holder", s->holder) &&
 	    put(out, "drops_choice", s->drops_choice)) &&
@@ -181,22 +188,7 @@ match_put(const struct batch *b, size_t row, struct buf *out)
 int
 match_commit(struct batch *b)
 {
-	struct buf	 list;
-	int		 rc;
-
-	buf_init(&list, LIST_BYTES_MAX);
-	rc = buf_putc(&list, '[');
-	for (size_t i = 0; rc == 0 && i < b->nrows; i++)
-		if (b->slots[i].is_taken)
-			rc = buf_printf(&list, "%s{\"holder\":%lld,\"row_id\":"
-			    "%lld}", buf_left(&list) > 1 ? "," : "",
-			    (long long)b->slots[i].holder,
-			    (long long)b->slots[i].row_id);
-	if (rc != 0 || buf_putc(&list, ']') != 0)
-		rc = output_fail(b);
-	else if (db_count(b->cli, "SELECT payonce.move_takes($1, $2)", 2,
-	    (const char *[]){ b->job.id, buf_text(&list) }) < 0)
-		rc = EXIT_CODE_FAILED;
-	buf_done(&list);
-	return rc;
+	return db_count(b->cli, "SELECT payonce.move_takes($1, ('[' || $2 || "
+	    "']')::json)", 2, (const char *[]){ b->job.id,
+	    buf_text(&b->match.moves) }) < 0 ? EXIT_CODE_FAILED : 0;
 }

@@ -29,6 +29,7 @@ struct batch_match {
 	void			*seen;			/* see key_see() */
 	char			*predecessors;		/* see model.c */
 	char			*shifts;	/* of their prints, as JSON */
+	struct buf		 moves;		/* see payonce.move_takes() */
 	size_t			 misread, moved, signed_anew;	/* rows */
 };
 

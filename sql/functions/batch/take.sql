@@ -111,8 +111,8 @@ BEGIN
 	END LOOP;
 END $$;
 
--- After batch_add(), gives each of these holders, with the other takes of its request, to the
--- row that has taken it; 0 is a new row.  They are numbered after that row's own takes.
+-- After batch_add(), gives the takes of each move's holders to the row that has taken that
+-- result; 0 is a new row.  They are numbered after that row's own takes.
 CREATE OR REPLACE FUNCTION payonce.move_takes(p_job bigint, p_moves json) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_nestloop = off
@@ -120,14 +120,15 @@ AS $$
 BEGIN
 	PERFORM payonce.number_takes(p_job) WHERE json_array_length(p_moves) > 0;
 	WITH targets AS MATERIALIZED (
-		SELECT payonce.latest_retry(m.holder) AS holder,
+		SELECT m.holders,
 		    coalesce(nullif(m.row_id, 0), nextval('payonce.generation_task_id_seq')) AS row_id,
 		    (SELECT coalesce(max(k.take), 0) FROM payonce.row_takes(m.row_id) k) AS last_take
-		  FROM json_to_recordset(p_moves) m(holder bigint, row_id bigint)),
+		  FROM json_to_recordset(p_moves) m(holders bigint[], row_id bigint)),
 	moved AS MATERIALIZED (
 		SELECT b.task_id, b.row_id AS former_row, b.take AS former_take, t.row_id,
-		    t.last_take + dense_rank() OVER (PARTITION BY t.holder ORDER BY b.take) AS take
-		  FROM payonce.batch_task b JOIN targets t ON t.holder = payonce.latest_retry(b.task_id)
+		    t.last_take + dense_rank() OVER (PARTITION BY t.row_id ORDER BY b.take) AS take
+		  FROM (SELECT *, payonce.latest_retry(unnest(holders)) AS holder FROM targets) t
+		  JOIN payonce.batch_task b ON payonce.latest_retry(b.task_id) = t.holder
 		 WHERE b.job_id = p_job AND b.row_id <> t.row_id)
 	UPDATE payonce.batch_task u SET row_id = coalesce(m.row_id, u.row_id),
 	    take = coalesce(m.take, u.take), chosen_take = CASE WHEN c.row_id = m.row_id THEN c.take END
