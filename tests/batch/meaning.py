@@ -1,70 +1,68 @@
-"""What a batch means, as its manual has it: rows, their takes, and folders.  It knows no keys or fingerprints."""
+"""What a batch means, according to BATCH.md and payonce-batch(1): rows, their takes, and folders.
 
-import dataclasses
+It knows no keys or fingerprints.  A request is its prompt, because new signatures, an empty note and
+a model's successor leave a request the same.
+"""
 
-record = dataclasses.dataclass(eq=False)
+from dataclasses import dataclass, field
 
 
 class RefusedError(Exception):
     """The start changes nothing, and its message has these words."""
 
 
-@record
+@dataclass(eq=False)
 class Take:
-    prompt: str
-    model: str
-    number: int
+    request: str
+    serial: int
     picture: bytes = b""  # known once it is bought
     is_purged: bool = False
 
 
-@record
-class Result:
-    """The takes that one model has made of one request."""
-    prompt: str
-    row: "Row"
-    takes: list
-    choice: Take = None
-
-
-@record
+@dataclass(eq=False)
 class Row:
-    name: str = None  # a number is no name
-    results: list = dataclasses.field(default_factory=list)
+    """A row as it was at the last start that had it."""
+    label: str = None  # its name, or else its number
+    name: str = None
+    request: str = None
+    takes: dict = field(default_factory=dict)  # by number
+    choices: dict = field(default_factory=dict)  # by request
 
-    def takes(self):
-        return {take.number: take for result in self.results for take in result.takes}
+    def takes_of(self, request):
+        return [take for take in self.takes.values() if take.request == request]
+
+    def result(self, request):
+        """The take that was chosen for that request, or else its latest one."""
+        return self.choices.get(request) or self.takes_of(request)[-1]
 
     def next_number(self):
-        return max(self.takes(), default=0) + 1
+        return max(self.takes, default=0) + 1
 
 
-@record
+@dataclass(eq=False)
 class Line:
-    """A row of the sheet at one start.  Its label is its name or its number."""
+    """A row of the present sheet."""
     label: str
     name: str
-    prompt: str
+    request: str
     wanted: int = None  # by --take
-    row: Row = None
-    result: Result = None
+    row: Row = None  # its earlier self
+    source: Row = None  # the row that has its result
 
-    def take(self):
-        return self.result.choice or self.result.takes[-1]
+    def has_moved(self):
+        return not self.name and self.source and self.source.label != self.label
 
 
-@record
+@dataclass
 class Folder:
-    command: tuple = None
-    files: dict = dataclasses.field(default_factory=dict)  # the take of each label
-    edits: dict = dataclasses.field(default_factory=dict)  # the content, by take
+    command: object = None
+    files: dict = field(default_factory=dict)  # the take of each label
+    edits: dict = field(default_factory=dict)  # the content, by take
 
 
 class Batch:
     def __init__(self):
-        self.rows, self.results, self.last = [], [], []  # results in the order of their latest purchases
-        self.labels = {}  # that each row had last
-        self.command = None
+        self.rows, self.removed, self.takes, self.command = [], [], [], None
 
     def recall(self, folder):
         if self.command is None or folder.command != self.command:
@@ -73,84 +71,67 @@ class Batch:
 
     def purge(self):
         self.command = None
-        for result in self.results:
-            for take in result.takes:
-                take.is_purged = True
+        for take in self.takes:
+            take.is_purged = True
 
     def match(self, lines):
-        """A row takes the result that its name has for its request, or else an unclaimed one, in their order."""
-        current = [line.result for line in self.last]
+        """A row takes the result that its name has for its request, or else an unclaimed result of that request."""
+        known, claimed = self.rows + self.removed, set()
+
+        def claim(line, row):
+            line.source = row
+            claimed.add((row, line.request))
+            chosen = row.takes.get(line.wanted) if line.wanted else row.result(line.request)
+            if chosen and line.row is row and (row in self.rows or row.name == line.name):
+                claimed.add((row, chosen.request))
+
         for line in lines:
-            line.row = next((row for row in self.rows if line.name and row.name == line.name and row.results), None)
-            line.result = next((result for result in current + self.results[::-1]
-                                if result.row is line.row and result.prompt == line.prompt), None)
-        for offered in current, self.results:
-            chosen = [line.row.takes().get(line.wanted) if line.wanted else line.result.choice
-                      for line in lines if line.result and line.result.row is line.row]
-            for result in offered:
-                heir = next((line for line in lines if line.prompt == result.prompt and not line.result
-                             and not (line.wanted and line.row)), None)
-                if heir and all(line.result is not result for line in lines) and not set(chosen) & set(result.takes):
-                    heir.result = result
-                    if not heir.row and all(line.row is not result.row for line in lines):
-                        heir.row = result.row
+            line.row = next((row for row in known if line.name and row.name == line.name), None)
+            if line.row and line.row.takes_of(line.request):
+                claim(line, line.row)
+        older = sorted({(row, take.request) for row in known for take in row.takes.values()},
+                       key=lambda pair: pair[0].takes_of(pair[1])[-1].serial)
+        for row, request in [(row, row.request) for row in self.rows] + older:
+            for line in lines:
+                if line.request == request and not (line.source or (row, request) in claimed or (line.wanted and line.row)):
+                    if not line.row and all(other.row is not row for other in lines):
+                        line.row = row
+                    claim(line, row)
 
     def check_take(self, line, lines):
-        def has_moved(line):
-            return not line.name and line.result and self.labels[line.result.row] != line.label
-
+        """A --take that was written for another state of the sheet is refused."""
         stale = RefusedError("without --take")
-        there = next((old.row for old in self.last if old.label == line.label), None)
-        if has_moved(line) or (line.result and line.result.row is not line.row):
+        shown = next((row for row in self.rows if row.label == line.label), None)
+        if not line.name and not line.source and not any(other.has_moved() for other in lines):
+            line.row = shown
+        if line.has_moved() or line.source not in (None, line.row) or (not line.name and shown not in (None, line.row)):
             raise stale
-        if not line.name and there and there is not line.row:
-            if line.result or any(map(has_moved, lines)):
-                raise stale
-            line.row = there
         row = line.row or Row()
-        before = next((old.result for old in self.last if old.row is row), line.result)
-        if line.wanted < row.next_number() and (not line.result or before is not line.result):
+        if line.wanted < row.next_number() and (not line.source or (row in self.rows and row.request != line.request)):
             raise stale
-        if line.wanted != row.next_number() and line.wanted not in row.takes():
+        if line.wanted not in [*row.takes, row.next_number()]:
             raise RefusedError("has no take")
 
-    def buy(self, line, model):
-        take = Take(line.prompt, model, line.row.next_number())
-        if line.result and line.result.takes[0].model == model:
-            self.results.remove(line.result)
-        else:
-            line.result = Result(line.prompt, line.row, [])
-            line.row.results.append(line.result)
-        line.result.takes.append(take)
-        line.result.choice = None
-        self.results.append(line.result)
-        return take
-
-    def start(self, lines, model):
+    def start(self, lines):
         """Returns the takes that are bought."""
         self.match(lines)
         for line in lines:
             if line.wanted:
                 self.check_take(line, lines)
-        bought = []
-        for line in lines:
-            if not line.row:
-                line.row = Row()
-                self.rows.append(line.row)
-            line.row.name, self.labels[line.row] = line.name, line.label
-            if not line.result or line.wanted == line.row.next_number():
-                bought.append(self.buy(line, model))
+        rows, paid = [line.row or Row() for line in lines], len(self.takes)
+        for line, row, number in [(line, row, row.next_number()) for line, row in zip(lines, rows, strict=True)]:
+            row.label, row.name, row.request = line.label, line.name, line.request
+            if not line.source or line.wanted == number:
+                self.takes.append(Take(line.request, len(self.takes)))
+                row.takes[number] = row.choices[line.request] = self.takes[-1]
             elif line.wanted:
-                line.result.choice = line.row.takes()[line.wanted]
-        # A result that another row has taken becomes that row's next takes.
-        for line, first in [(line, line.row.next_number()) for line in lines if line.result.row is not line.row]:
-            line.result.row.results.remove(line.result)
-            line.result.row = line.row
-            line.row.results.append(line.result)
-            for number, take in enumerate(line.result.takes, first):
-                take.number = number
-        for result in self.results:
-            if result.choice not in result.row.takes().values():
-                result.choice = None
-        self.last = lines
-        return bought
+                row.choices[line.request] = row.takes[line.wanted]
+            elif line.source is not row:
+                # The takes of that request move, and are numbered after the row's own.
+                moving, chosen = line.source.takes_of(line.request), line.source.choices.pop(line.request, None)
+                row.takes |= dict(enumerate(moving, number))
+                row.choices[line.request] = chosen if chosen in moving else None
+                line.source.takes = {n: take for n, take in line.source.takes.items() if take not in moving}
+                line.source.choices = {key: take for key, take in line.source.choices.items() if take not in moving}
+        self.rows, self.removed = rows, [row for row in self.rows + self.removed if row.takes and row not in rows]
+        return self.takes[paid:]

@@ -37,10 +37,15 @@ def invent(seed, starts):
 
 
 def shrink(steps, fails):
-    for index in reversed(range(len(steps))):
-        if fails(shorter := steps[:index] + steps[index + 1:]):
-            steps = shorter
-    return steps
+    """Drops halves, quarters and so on, until the failure needs every step that is left."""
+    size = len(steps)
+    while True:
+        size, before = max(size // 2, 1), steps
+        for index in reversed(range(0, len(steps), size)):
+            if fails(shorter := steps[:index] + steps[index + size:]):
+                steps = shorter
+        if size == 1 and steps == before:
+            return steps
 
 
 def pick(items, n):
@@ -113,7 +118,7 @@ class Story:
 
     def sign(self, *_):
         self.signature += 1
-        if not self.batch.last:
+        if not self.batch.rows:
             self.change(is_signed=True)
 
     def successor(self, *_):
@@ -143,7 +148,7 @@ class Story:
 
     def truncate(self, n, size):
         """Only the original shows that a file is truncated, so this does not mix with a purge."""
-        if not any(take.is_purged for result in self.batch.results for take in result.takes):
+        if not any(take.is_purged for take in self.batch.takes):
             self.was_truncated = True
             self.alter(n, f"truncate -s {size % 2 * 9}")
 
@@ -187,13 +192,13 @@ class Story:
 
     def take(self, n, *_):
         """Pastes what the last page offers."""
-        if self.batch.last:
-            line = pick(self.batch.last, n)
-            self.start((line.label, line.row.next_number()))
+        if self.batch.rows:
+            row = pick(self.batch.rows, n)
+            self.start((row.label, row.next_number()))
 
     def go_back(self, n, number):
-        if lines := [line for line in self.batch.last if len(line.row.takes()) > 1] or self.batch.last:
-            self.start((pick(lines, n).label, pick(pick(lines, n).row.takes(), number)))
+        if rows := [row for row in self.batch.rows if len(row.takes) > 1] or self.batch.rows:
+            self.start((pick(rows, n).label, pick(pick(rows, n).takes, number)))
 
     def repeat(self, *_):
         self.start(self.last_take)
@@ -212,7 +217,7 @@ class Story:
             if not (line := next((line for line in lines if line.label == take[0]), None)):
                 raise RefusedError("no row has the name")
             line.wanted = take[1]
-        return self.batch.start(lines, command.model)
+        return self.batch.start(lines)
 
     def snapshot(self):
         return {path: path.read_bytes() for path in self.dir.glob("*/**/*") if path.is_file()}
@@ -240,7 +245,7 @@ class Story:
             assert process.returncode != 0 and str(refusal) in " ".join(self.said.split()), f"expected a refusal: {refusal}"
             assert not bill and self.snapshot() == before, "a refused start has changed something"
             return
-        assert bill == sorted((new.prompt, new.model) for new in bought), f"billed {bill} instead of {bought}"
+        assert bill == sorted((new.request, self.command.model) for new in bought), f"billed {bill} instead of {bought}"
         folder = self.folders.setdefault(out, Folder())
         folder.command = self.batch.command = self.command
         self.compare_files(folder, [data for path, data in before.items() if self.dir / out in path.parents], paid)
@@ -252,20 +257,20 @@ class Story:
     def compare_files(self, folder, had, paid):
         found = {path.stem: path.read_bytes() for path in (self.dir / self.command.out).glob("*.png")}
         folder.files = {}
-        for line in self.batch.last:
-            take, data = line.take(), found.get(line.label)
+        for row in self.batch.rows:
+            take, data = row.result(row.request), found.get(row.label)
             if not take.picture and data:
                 number, request = json.loads(data.removeprefix(PNG).partition(b"retouched")[0])
-                assert number > paid and request["prompt"].strip() == take.prompt, f"{line.label} has {data}"
+                assert number > paid and request["prompt"].strip() == take.request, f"{row.label} has {data}"
                 take.picture = data
             allowed = [take.picture]
             if take in folder.edits:
                 allowed = [folder.edits[take]]
             elif take.is_purged and take.picture not in had:
                 allowed = [old for old in had if old.startswith(take.picture)] or [None]
-            assert data in allowed, f"{line.label}.png is {data} instead of {allowed}"
+            assert data in allowed, f"{row.label}.png is {data} instead of {allowed}"
             if data:
-                folder.files[line.label] = take
+                folder.files[row.label] = take
         assert len(set(found.values())) == len(found) == len(folder.files), f"the folder has {sorted(found)}"
 
     def compare_edits(self, folder, is_named):
@@ -279,8 +284,8 @@ class Story:
             return
         with open(self.dir / self.command.out / "answers.csv", encoding="utf-8-sig", newline="") as file:
             listed = [[*row[:3], row[-1]] for row in csv.reader(file)][1:]
-        assert listed == [[*row, f"{line.label}.png" * (line.label in folder.files)]
-                          for row, line in zip(self.sheet, self.batch.last, strict=True)], f"answers.csv has {listed}"
+        assert listed == [[*cells, f"{row.label}.png" * (row.label in folder.files)]
+                          for cells, row in zip(self.sheet, self.batch.rows, strict=True)], f"answers.csv has {listed}"
         shown = {name: list(takes) for name, takes in Page(self.dir / self.command.out / "index.html").rows.items()}
-        expected = {line.label: sorted(line.row.takes()) for line in self.batch.last}
+        expected = {row.label: sorted(row.takes) for row in self.batch.rows}
         assert shown == expected, f"the page has the takes {shown} instead of {expected}"

@@ -5,10 +5,12 @@ PAYONCE_SEEDS=1-50 selects the random stories, and PAYONCE_RELEASE=COMMIT tries 
 PAYONCE_SHRINK=no prints a failing story as it is.
 """
 
+import collections
 import itertools
 import os
 import pathlib
 import sys
+import traceback
 import unittest
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
@@ -18,6 +20,8 @@ import home  # noqa: E402
 from painter import Painter  # noqa: E402
 from story import CUP, FULL, JUG, MUG, NAMES, SIGN, Story, invent, shrink  # noqa: E402
 from harness.testcase import TestCase  # noqa: E402
+
+Failure = collections.namedtuple("Failure", "steps assertion report")
 
 
 class Stories(TestCase):
@@ -33,19 +37,22 @@ class Stories(TestCase):
         cls.user.start("payonce", "console")  # It keeps the database running.
 
     def failure(self, steps):
-        """The steps up to the failure and a report, or None."""
         story = Story(self.user, self.painter, f"story{next(self.numbers)}")
         try:
             story.play(steps)
         except AssertionError as error:
-            return story.done, "\n".join([str(error), str(story.done), *story.log, story.said])
+            return Failure(story.done, traceback.extract_tb(error.__traceback__)[-1].line,
+                           "\n".join([str(error), str(story.done), *story.log, story.said]))
         return None
 
     def tell(self, *steps):
+        def fails_alike(shorter):
+            return (other := self.failure(shorter)) and other.assertion == failure.assertion
+
         if failure := self.failure(steps):
             if os.environ.get("PAYONCE_SHRINK") != "no":
-                failure = self.failure(shrink(failure[0], self.failure)) or failure
-            self.fail(failure[1])
+                failure = self.failure(shrink(failure.steps, fails_alike)) or failure
+            self.fail(failure.report)
 
     def test_an_archived_folder_keeps_its_pictures(self):
         self.tell(NAMES, FULL, ("archive",), ("note", 0, 0), FULL, ("visit", 0), FULL, ("short",))
@@ -62,6 +69,16 @@ class Stories(TestCase):
     def test_equal_rows_with_a_successor(self):
         self.tell(NAMES, ("add", 1, MUG), ("add", 2, MUG), FULL, ("delete", 0), ("successor",), FULL)
 
+    def test_a_rejected_take_of_an_ended_model_stays_with_its_row(self):
+        self.tell(NAMES, FULL, ("successor",), ("take", 0), ("add", 1, MUG), ("go_back", 0, 1),
+                  ("edit", 0, CUP), ("add", 2, MUG), FULL)
+
+    def test_a_numbered_row_returns_to_a_take_that_a_new_row_could_use(self):
+        self.tell(FULL, ("edit", 0, JUG), ("take", 0), ("add", 1, MUG), ("go_back", 0, 0))
+
+    def test_the_choice_of_a_removed_row_is_unclaimed(self):
+        self.tell(NAMES, FULL, ("edit", 0, JUG), ("add", 1, JUG), FULL, ("go_back", 0, 0), ("add", 2, MUG), ("delete", 0), FULL)
+
     def test_a_note_with_new_signatures(self):
         self.tell(NAMES, SIGN, ("add", 1, CUP), FULL, ("note", 0, 0), SIGN, FULL)
 
@@ -74,6 +91,18 @@ class Stories(TestCase):
         for seed in range(int(first), int(last or first) + 1):
             with self.subTest(seed=seed):
                 self.tell(*invent(seed, starts=7))
+
+
+class Shrinking(TestCase):
+    def test_only_the_causes_remain(self):
+        for causes in itertools.combinations(range(9), 3):
+            self.assertEqual(shrink(list(range(9)), set(causes).issubset), list(causes))
+
+    def test_a_step_that_only_undoes_another_goes_too(self):
+        def fails(steps):
+            return "take" in steps and ("add" not in steps or "delete" in steps)
+
+        self.assertEqual(shrink(["add", "take", "delete"], fails), ["take"])
 
 
 unittest.main(warnings="ignore")
