@@ -44,7 +44,8 @@ FULL_TESTS += tests/batch/t_export_calc.sh
 EXTRA_DIST += tests/batch/t_media.py tests/batch/t_export.sh \
 	tests/batch/t_export_calc.sh tests/batch/export.py
 CI_TESTS += tests/batch/t_takes.py
-EXTRA_DIST += tests/batch/t_takes.py tests/batch/gallery.py tests/batch/takes.mjs
+EXTRA_DIST += tests/batch/t_takes.py tests/batch/gallery.py tests/batch/takes.mjs \
+	tests/batch/long_page.mjs
 FULL_TESTS += tests/batch/t_takes_upgrade.py
 EXTRA_DIST += tests/batch/t_takes_upgrade.py
 CI_TESTS += tests/batch/t_stories.py

@@ -59,12 +59,12 @@ class Takes(TestCase):
         with open(self.rig.dir / out / "answers.csv", encoding="utf-8-sig", newline="") as file:
             return list(csv.reader(file))
 
-    def browse(self, path, *choices):
+    def browse(self, path, *choices, script="takes.mjs"):
         if not (shutil.which("chromium") and shutil.which("node")):
             print("SKIP: the page's test needs chromium and node")
             self.skipTest("no browser")
         return json.loads(subprocess.run(
-            ["node", HERE / "takes.mjs", shutil.which("chromium"), self.rig.dir / "profile", path, *choices],
+            ["node", HERE / script, shutil.which("chromium"), self.rig.dir / "profile", path, *choices],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=True, timeout=240).stdout)
 
     def paste(self, command):
@@ -263,6 +263,17 @@ class Takes(TestCase):
         self.assertGreaterEqual(self.browse(path, "S1=2")["visible"], 12)
         self.buy("--take", "S2=2")
         self.assertEqual(self.browse(path, "S2=1")["remembered"], "")
+
+    def test_a_long_page(self):
+        last = "A,mug\nB&C,</noscript><b>cup\n"
+        self.rig.write("rows.csv", "SKU,Product\n" + last)
+        self.buy()
+        self.buy("--take", "A=2")
+        self.rig.write("rows.csv", "SKU,Product\n" + "".join(f"S{n},jug {n}\n" for n in range(370)) + last)
+        self.assertEqual(self.buy("--max-spend", "0.08", status=1), [])
+        self.assertEqual(self.browse(self.rig.dir / self.out / "index.html", "<b>cup", script="long_page.mjs"), {
+            "command": f"payonce batch {self.out} --take 'B&C=2'", "open": "370 of 372 rows", "several": "1 of 372 rows",
+            "unscripted": 372})
 
     def test_a_column_improves_one_clip(self):
         rig, listing, clips = self.rig, f"{self.out}/answers.csv", f"{self.out}_clips"

@@ -29,6 +29,8 @@ enum {
 	CELL_BYTES = 2000,
 	/* Only visible groups are laid out; each fills the grid's lines. */
 	GROUP_ROWS = 60,
+	/* The others are in <noscript>; the script parses them on demand. */
+	PARSED_ROWS = 5 * GROUP_ROWS,
 	/* Players are costly, so the script creates further ones on demand. */
 	PLAYERS_MAX = 200
 };
@@ -237,7 +239,9 @@ page_begin_row(struct page *p, const struct slot *s, const PGresult *res,
 	const char	*name = db_text(res, first, "name");
 	const char	*line = db_text(res, first, "line");
 
-	if (p->rows % GROUP_ROWS == 0)
+	if (p->rows == PARSED_ROWS)
+		put(p, "</section><noscript><section>\n");
+	else if (p->rows % GROUP_ROWS == 0)
 		put(p, p->rows > 0 ? "</section><section>\n" : "<section>\n");
 	p->rows++;
 	put(p, "<article id=r%t data-name=\"%t\"><div class=cells><h2 dir=auto>"
@@ -345,7 +349,8 @@ page_end(struct page *p, bool is_whole)
 
 	(void)snprintf(version, sizeof(version), "%llx",
 	    (unsigned long long)p->digest);
-	put(p, "</section></main><script data-version=%t>\n", version);
+	put(p, p->rows > PARSED_ROWS ? "</section></noscript>" : "</section>");
+	put(p, "</main><script data-version=%t>\n", version);
 	put_bytes(p, page_script, strlen(page_script));
 	put(p, "</script></body></html>\n");
 	p->has_failed |= fprintf(p->file, TRAILER,

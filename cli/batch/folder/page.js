@@ -5,7 +5,10 @@
 
 /** @param {string} id */
 const byId = (id) => /** @type {HTMLInputElement} */ (document.getElementById(id));
-const rows = [...document.querySelectorAll("article")];
+/** The markup of the rows whose elements are still empty.
+ * @type {Map<HTMLElement, string>} */
+const unparsed = new Map();
+const rows = [...document.querySelectorAll("article"), ...takeFurtherRows()];
 /** @type {Map<HTMLElement, HTMLInputElement>} */
 const choices = new Map();
 const version = document.currentScript?.dataset.version;
@@ -13,13 +16,45 @@ const storageKey = `payonce ${location.pathname}`;
 const groupSize = rows[0]?.parentElement?.childElementCount ?? 0;
 const sections = [...document.querySelectorAll("section")];
 // With thousands of rows in the document, each change of the address takes seconds.
-const isLong = sections.length > 5;
+const isLong = unparsed.size > 0;
 let shown = rows;
 /** @type {HTMLElement | null} */
 let opened = null;
 /** Where the grid was scrolled to, or null if the page was loaded with a row open.
  * @type {number | null} */
 let gridTop = null;
+
+/** @param {string} markup As page.c writes it, which has only numeric entities. */
+function textOf(markup) {
+	return markup.replace(/<[^>]*>|&#(\d+);/g, (_, code) => code ? String.fromCharCode(code) : "");
+}
+
+// To a browser with scripts, the rows in <noscript> are only a text, which loads quickly.
+function takeFurtherRows() {
+	const rest = document.querySelector("noscript");
+	for (const group of rest?.textContent?.split("<section>").slice(1) ?? []) {
+		rest?.before(document.createElement("section"));
+		for (const markup of group.split("</article>").slice(0, -1)) {
+			const [tag, id, name] = /^\s*<article id=(\w+) data-name="([^"]*)">/.exec(markup) ?? ["", "", ""];
+			const row = Object.assign(document.createElement("article"), { id });
+			row.setAttribute("data-name", textOf(name));
+			unparsed.set(row, markup.slice(tag.length));
+		}
+	}
+	rest?.remove();
+	return unparsed.keys();
+}
+
+/** @param {HTMLElement} row */
+function parse(row) {
+	const markup = unparsed.get(row);
+	if (markup) {
+		unparsed.delete(row);
+		row.innerHTML = markup;
+		watchPlayers(row);
+	}
+	return row;
+}
 
 /** @param {string} word */
 function quote(word) {
@@ -100,8 +135,9 @@ function saveChoices() {
 function loadChoices() {
 	try {
 		const saved = JSON.parse(localStorage.getItem(storageKey) ?? "{}");
-		for (const [id, take] of saved.version === version ? saved.takes : [])
-			choose(byId(id).querySelector(`input[value="${Number(take)}"]`));
+		const takes = new Map(saved.version === version ? saved.takes : []);
+		for (const row of rows.filter(({ id }) => takes.has(id)))
+			choose(parse(row).querySelector(`input[value="${Number(takes.get(row.id))}"]`));
 	} catch {
 		// The page then begins without choices.
 	}
@@ -121,7 +157,7 @@ function toggleNewTake(row) {
 function fill(n) {
 	const section = sections[n], group = shown.slice(n * groupSize, (n + 1) * groupSize);
 	if (group.length !== section.childElementCount || group.some((row, i) => row !== section.children[i]))
-		section.replaceChildren(...group);
+		section.replaceChildren(...group.map(parse));
 	section.style.height = "";
 }
 
@@ -232,21 +268,23 @@ function handleClick(event) {
 		openRow(row);
 }
 
+/** @param {HTMLElement} row */
+const figuresOf = (row) => (unparsed.get(row) ?? row.innerHTML).split("<figure").slice(1);
+/** @param {HTMLElement} row */
+const cellsOf = (row) => row.firstElementChild?.textContent ?? textOf(unparsed.get(row)?.split("</div>", 1)[0] ?? "");
+
 /** @type {Record<string, (row: HTMLElement) => boolean>} */
 const filters = {
 	"": () => true,
-	open: (row) => row.querySelector(".current .problem") !== null,
-	several: (row) => row.querySelectorAll("figure:not(.new)").length > 1,
+	open: (row) => figuresOf(row).some((figure) => /^ class="?current.*<p class="?problem/s.test(figure)),
+	several: (row) => figuresOf(row).filter((figure) => !/^ class="?new/.test(figure)).length > 1,
 	chosen: (row) => choices.has(row),
 };
 
 function filter() {
 	const text = byId("search").value.trim().toLowerCase();
 	const matches = filters[byId("filter").value];
-	for (const row of rows)
-		row.hidden = !matches(row) ||
-		    (text !== "" && !row.firstElementChild?.textContent?.toLowerCase().includes(text));
-	shown = rows.filter((row) => !row.hidden);
+	shown = rows.filter((row) => matches(row) && (text === "" || cellsOf(row).toLowerCase().includes(text)));
 	groups.disconnect();
 	sections.forEach((section, n) => {
 		section.hidden = n * groupSize >= shown.length;
@@ -279,9 +317,14 @@ function loadPlayer({ target, isIntersecting }) {
 }
 
 const players = new IntersectionObserver((entries) => entries.forEach(loadPlayer), { rootMargin: "50%" });
-for (const player of document.querySelectorAll("video, audio, [data-player]"))
-	players.observe(player);
 
+/** @param {ParentNode} parent */
+function watchPlayers(parent) {
+	for (const player of parent.querySelectorAll("video, audio, [data-player]"))
+		players.observe(player);
+}
+
+watchPlayers(document);
 document.querySelector("main")?.addEventListener("change", ({ target }) => {
 	choose(/** @type {HTMLInputElement} */ (target));
 	saveChoices();
