@@ -21,7 +21,7 @@ ACTIONS = {}
 # Actions that payonce does not pass yet.  They run only if they are named.
 SWITCHED_OFF = set()
 # t_reruns.sh names these.  Among the defaults they would change the story of each seed.
-NAMED_ONLY = {"full-pace", "edit-turn", "edit-document", "free-failure", "hopeless", "searches"}
+NAMED_ONLY = {"full-pace", "edit-turn", "edit-document", "free-failure", "hopeless", "searches", "retouch-and-move"}
 
 
 def action(*traits):
@@ -750,6 +750,31 @@ def purge_and_insert(user):
         side.save()
         user.advice = []
         user.finish()
+
+
+@action()
+def retouch_and_move(user):
+    """A result is retouched, and the folder is moved while new rows, which renumber the files, are at the vendor."""
+    with other_project(user, "retouched", Unnamed, FLOWS["clip"][1:]) as side:
+        user.finish()
+        folder = user.desk.home / side.name
+        retouched = (folder / "1.mp4").read_bytes() + b" retouched"
+        (folder / "1.mp4").write_bytes(retouched)
+        if chance(user, 0.5):
+            assert user.verb("purge", "--job", side.name, "--batches")["status"] == 0, "the purge has failed"
+        side.rows = {f"{side.label}0": 1} | side.rows
+        side.save()
+        interrupt(user)
+        user.vendor.recover()
+        moved = folder.rename(folder.with_name("moved"))
+        user.stored[moved.name] = side.command().replace(shlex.quote(side.name), moved.name)
+        state = ["--state", advice.option(side.command(), "--state")] * ("--state" in side.options)
+        end = user.type(shlex.join(["payonce", "batch", moved.name, *state, "--yes"]))
+        assert end["status"] == 0 and (moved / "2.mp4").read_bytes() == retouched, "the edit has not followed its row"
+        moved.rename(folder)
+        user.advice = []
+        user.finish()
+        assert (folder / "2.mp4").read_bytes() == retouched, "the edit was undone"
 
 
 @action()
