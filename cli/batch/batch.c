@@ -415,7 +415,7 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		OPT("fields", "A,B", &o.fields,
 		    "a column each: 'team:billing|tech,rank:int'"),
 		OPT("limit", "N", &o.limit,
-		    "tries the first N rows; --limit none: all"),
+		    "buys the first N rows, or all with --limit none"),
 		OPT("max-spend", "USD", &o.max_spend,
 		    "a limit over all starts of this batch, or none"),
 		OPT_FLAG("half-price", &b.job.is_half_price,

@@ -359,6 +359,11 @@ class Takes(TestCase):
         first = self.rig.files(self.out)
         self.assertEqual([self.buy("--take", take, **options) for take in ("A=2", "A=2", "A=1")], [["A mug", "Turn"], [], []])
         self.assertEqual(self.rig.files(self.out), first | {"replaced/2-A.png": len(self.rig.bought) - 1})
+        steps["clip"]["input"]["prompt"] = "Turn {{SKU}}"
+        self.rig.write("rows.csv", SHEET.replace("cup", "mug"))
+        self.assertEqual(self.buy(model="fal", prompt=("--template", json.dumps({"steps": steps})), name=(), status=1), [])
+        self.assertIn("lines 2 and 3 have an equal step", self.rig.stderr)
+        self.assertNotIn("the database says", self.rig.stderr)
 
     def test_takes_outlive_a_purge(self):
         rig = self.rig

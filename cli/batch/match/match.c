@@ -188,7 +188,10 @@ match_put(const struct batch *b, size_t row, struct buf *out)
 int
 match_commit(struct batch *b)
 {
-	return db_count(b->cli, "SELECT payonce.move_takes($1, ('[' || $2 || "
-	    "']')::json)", 2, (const char *[]){ b->job.id,
-	    buf_text(&b->match.moves) }) < 0 ? EXIT_CODE_FAILED : 0;
+	PGresult	*res = db_query(b->cli, "SELECT payonce.move_takes($1, "
+			    "('[' || $2 || ']')::json)", 2, (const char *[]){
+			    b->job.id, buf_text(&b->match.moves) });
+
+	PQclear(res);
+	return res != NULL ? 0 : EXIT_CODE_FAILED;
 }

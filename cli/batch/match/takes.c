@@ -105,11 +105,12 @@ takes_report_missing(const struct batch *b)
 int
 takes_number(struct batch *b)
 {
-	const char	*key = b->job.key;
+	PGresult	*res = db_query(b->cli, "SELECT payonce.number_takes("
+			    "id) FROM payonce.job WHERE dedupe_key = $1", 1,
+			    (const char *[]){ b->job.key });
 
-	return db_count(b->cli, "SELECT payonce.number_takes(id) FROM "
-	    "payonce.job WHERE dedupe_key = $1", 1, &key) < 0 ?
-	    EXIT_CODE_FAILED : 0;
+	PQclear(res);
+	return res != NULL ? 0 : EXIT_CODE_FAILED;
 }
 
 int

@@ -83,8 +83,9 @@ closing_abandon(struct batch *b)
 	if (b->real == NULL || !b->real->is_joined || b->terminal.is_closed ||
 	    PQstatus(b->cli->db) != CONNECTION_OK)
 		return;
+	/* db_try() begins with a query, which fails after an error. */
 	if (PQtransactionStatus(b->cli->db) != PQTRANS_IDLE)
-		PQclear(db_try(b->cli, "ROLLBACK", 0, NULL));
+		PQclear(PQexec(b->cli->db, "ROLLBACK"));
 	(void)fflush(stdout);
 	if (closing_stop(b) == 0)
 		print_sent(b, stderr);

@@ -538,6 +538,12 @@ BEGIN
 		END LOOP;
 	END LOOP;
 	v_line := NULL;
+	-- A task has one line, and without names such steps have one key.
+	v_refusals := v_refusals || ARRAY(SELECT format('lines %s and %s have an equal step and no '
+		'names; move one of them to another batch, or add a column "name", which buys '
+		'finished rows again', min(n.line), max(n.line))
+	    FROM unnest(v_new) n WHERE p_kind IS NULL
+	    GROUP BY n.task_id HAVING count(n.line) > 1 LIMIT 1);
 	IF v_refusals <> '{}' THEN
 		RAISE data_exception
 		    USING MESSAGE = array_to_string(v_refusals, E'\n');
