@@ -93,6 +93,18 @@ BEGIN
 			 WHERE x.at < p_before AND isfinite(x.since)
 			   AND x.since < payonce.period_start('month')
 			 LIMIT 1000 FOR UPDATE SKIP LOCKED)) RETURNING 1),
+	-- The latest row of each fee stays, for the budgets' notes and for dearest_bill().
+	fees AS (
+		DELETE FROM payonce.missing_fee f WHERE f.task_id = ANY (ARRAY(
+			SELECT x.task_id FROM payonce.missing_fee x
+			 WHERE x.day < (p_before AT TIME ZONE 'UTC')::date
+			   AND NOT EXISTS (SELECT FROM payonce.job j WHERE j.id = x.job_id)
+			   AND x.task_id NOT IN (
+				SELECT DISTINCT ON (n.kind, n.provider, n.model, n.fee) n.task_id
+				  FROM payonce.missing_fee n
+				 ORDER BY n.kind, n.provider, n.model, n.fee, n.day DESC,
+				    n.task_id DESC)
+			 LIMIT 1000 FOR UPDATE SKIP LOCKED)) RETURNING 1),
 	jobs AS (
 		DELETE FROM payonce.job j WHERE j.id = ANY (ARRAY(
 			SELECT x.id FROM payonce.job x
@@ -110,7 +122,7 @@ BEGIN
 				 WHERE h.pid <> 0 AND h.seen_at >= p_before)
 			 LIMIT 1000 FOR UPDATE SKIP LOCKED)) RETURNING 1)
 	SELECT count(*) INTO v_count FROM (TABLE objects UNION ALL TABLE events
-	    UNION ALL TABLE alerts UNION ALL TABLE jobs
+	    UNION ALL TABLE alerts UNION ALL TABLE fees UNION ALL TABLE jobs
 	    UNION ALL TABLE entries) d;
 	RETURN v_count >= 1000;
 END $$;

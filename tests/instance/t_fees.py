@@ -93,6 +93,17 @@ class Fees(TestCase):
             self.assertIn("2 refused", self.h.run("code", "sh", "-c", ASK_CLAUDE, "sh", *"12345", more=("--estimate", "0.05")))
             self.assertEqual(len(self.till.charges), 3)
 
+    def test_a_purge_keeps_the_spending_and_the_latest_note_of_a_fee(self):
+        self.addCleanup(finish, self.h.hold())
+        for name in "123":
+            self.h.run(f"code{name}", "sh", "-c", ASK_CLAUDE, "sh", name, more=("--estimate", "0.05"))
+        self.h.sql("""SET session_replication_role = replica;
+            UPDATE payonce.generation_task SET finished_at = finished_at - interval '100 days' WHERE id > 1;
+            UPDATE payonce.job SET created_at = '2020-01-01'; UPDATE payonce.missing_fee SET day = day - 100""")
+        self.assertIn("2 tasks were deleted", self.h.verb("purge", "--older-than", "90d", "--state", self.h.state))
+        self.assertEqual(self.h.sql("SELECT task_id FROM payonce.missing_fee ORDER BY 1").split(), ["1", "3"])
+        self.assertIn("$0.15", self.h.verb("cost"))
+
     def test_an_estimate_gives_pace_where_no_bill_comes(self):
         def sold():
             return sum(map(len, self.till.charges.values()))
