@@ -52,6 +52,8 @@ libcommon_a_SOURCES = \
 	common/receipt/redact.h \
 	common/statedir/disk.c \
 	common/statedir/disk.h \
+	common/statedir/installation.c \
+	common/statedir/installation.h \
 	common/statedir/sweep.c \
 	common/statedir/sweep.h \
 	common/statedir/recording.c \

@@ -92,6 +92,8 @@ GRANT EXECUTE ON FUNCTION
     payonce.pause_model(text, text, text, text, bigint, text), payonce.note_bottleneck,
     payonce.configure(text, jsonb)
     TO payonce_supervisor;
+GRANT EXECUTE ON FUNCTION payonce.installation()
+    TO payonce_supervisor, payonce_operator, payonce_reader, payonce_app;
 -- a supervisor that reloads releases what it held for an account itself
 GRANT EXECUTE ON FUNCTION payonce.settings(), payonce.settings_for,
     payonce.purge_pending, payonce.purge_swept,

@@ -215,7 +215,8 @@ try_database(struct super *super, const struct conf *next, char **ret_errors)
 	if (!db_probe_is_for(super->probe, next->database)) {
 		log_info("reload: trying the new database first");
 		db_probe_free(&super->probe);
-		super->probe = db_probe_start(super->base, next->database);
+		super->probe = db_probe_start(super->base, next->database,
+		    super->conf->state_dir);
 	}
 	if (!db_probe_has_ended(super->probe))
 		return super->probe != NULL ? PO_EAGAIN : PO_ENOMEM;

@@ -13,6 +13,7 @@
 
 #include "cli/cli.h"
 #include "common/conf/conf.h"
+#include "common/db/own.h"
 #include "common/fdutil.h"
 #include "common/statedir/disk.h"
 #include "common/statedir/locate.h"
@@ -175,7 +176,7 @@ cmd_fetch(struct cli *cli, int argc, char **argv)
 		return opts_status(rc);
 	if (!opts_i64(cli, "ID", argv[0], 1, &id))
 		return EXIT_CODE_USAGE;
-	if ((rc = db_open(cli)) != 0)
+	if ((rc = db_open_own(cli)) != 0)
 		return rc;
 	if (body != NULL)
 		return fetch_body(cli, argv[0], body);

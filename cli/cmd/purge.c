@@ -13,6 +13,7 @@
 #include "cli/cli.h"
 #include "cli/instance/instance.h"
 #include "common/conf/conf.h"
+#include "common/db/own.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
@@ -535,7 +536,7 @@ prepare(struct purge *p, const char *age)
 	if (cli->conninfo != NULL)
 		return cli_usage(cli, "files are removed as well, so it needs "
 		    "the configuration of this host, -c FILE, and not -d");
-	if ((rc = need_state(cli)) != 0 || (rc = db_open(cli)) != 0 ||
+	if ((rc = need_state(cli)) != 0 || (rc = db_open_own(cli)) != 0 ||
 	    (p->job != NULL && (rc = opts_job(cli, &p->job)) != 0) ||
 	    (rc = set_scope(p)) != 0 ||
 	    (p->is_expired && (rc = prepare_expired(p)) != 0) ||

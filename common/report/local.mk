@@ -2,6 +2,8 @@
 noinst_LIBRARIES += libreport.a
 libreport_a_SOURCES = \
 	common/db/db.h \
+	common/db/own.c \
+	common/db/own.h \
 	common/opts/opts.h \
 	common/term/term.h \
 	common/report/advice.c \

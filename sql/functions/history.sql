@@ -5,6 +5,17 @@
 -- task that is older than it is claimed until every host has told what its
 -- receipts know (DESIGN, 7); newer tasks without a key go on at once.
 
+-- Identifies the installation: every copy of its database has the same first history.
+-- NULL if no host has entered yet, or if the database was rebuilt from receipts.
+CREATE OR REPLACE FUNCTION payonce.installation() RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN (SELECT i.id FROM payonce.incarnation i WHERE i.why = 'first'
+	    ORDER BY i.n LIMIT 1);
+END $$;
+
 -- What a host was told last must still be here: its incarnation, and the
 -- number that it wrote with host_seen().  Is it not, the database went back.
 -- p_is_behind: a receipt of the host knows what this database had answered

@@ -1,7 +1,8 @@
 /*
  * probe.c - tries a connection string without blocking the event loop.
  *
- * It connects as the supervisor does, and asks for the schema's version.
+ * It connects as the supervisor does, and asks for the schema's version and the
+ * installation.
  */
 #include "supervisor/db/probe.h"
 
@@ -9,6 +10,7 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/statedir/installation.h"
 #include "common/text.h"
 #include "sql/migrations.h"
 #include "sql/remedy.h"
@@ -21,12 +23,13 @@ enum { PATIENCE_MS = 25000 };
 
 struct db_probe {
 	char			*database;
+	char			*state_dir;
 	struct connector	*connector;
 	PGconn			*pg;
 	struct event		*ev_read;
 	struct event		*ev_deadline;
 	bool			 has_ended;
-	char			 error[768];
+	char			 error[INSTALLATION_TEXT_SIZE];
 };
 
 static void
@@ -69,6 +72,8 @@ on_readable(evutil_socket_t fd, short what, void *arg)
 		fail(p, PQerrorMessage(p->pg), CORRECT);
 	else if (PQntuples(res) != 1)
 		fail(p, "it has the schema of another release", CORRECT);
+	else if (PQgetvalue(res, 0, 0)[0] == 't')
+		(void)installation_refusal(p->state_dir, p->error);
 	PQclear(res);
 	p->has_ended = true;
 }
@@ -77,15 +82,18 @@ static void
 on_connected(void *arg, PGconn *pg)
 {
 	struct db_probe	*p = arg;
-	char		 sql[128];
+	char		 sql[192], id[INSTALLATION_ID_SIZE];
+	const char	*own = installation_read(p->state_dir, id);
 
 	p->connector = NULL;
 	p->pg = pg;
-	(void)snprintf(sql, sizeof(sql), "select from payonce.settings() "
+	(void)snprintf(sql, sizeof(sql), "select payonce.installation() <> $1 "
+	    "from payonce.settings() "
 	    "where %lld between serves_from and schema_version",
 	    (long long)migrations[nmigrations - 1].version);
 	/* So short a statement fits the buffer of a new socket. */
-	if (PQstatus(pg) != CONNECTION_OK || PQsendQuery(pg, sql) == 0) {
+	if (PQstatus(pg) != CONNECTION_OK ||
+	    PQsendQueryParams(pg, sql, 1, NULL, &own, NULL, NULL, 0) == 0) {
 		fail(p, PQerrorMessage(pg), remedy_connect(PQerrorMessage(pg)));
 		return;
 	}
@@ -96,7 +104,8 @@ on_connected(void *arg, PGconn *pg)
 }
 
 struct db_probe *
-db_probe_start(struct event_base *base, const char *database)
+db_probe_start(struct event_base *base, const char *database,
+    const char *state_dir)
 {
 	const struct timeval	 patience = ms_to_timeval(PATIENCE_MS);
 	struct db_probe		*p = mem_alloc(sizeof(*p));
@@ -104,8 +113,10 @@ db_probe_start(struct event_base *base, const char *database)
 	if (p == NULL)
 		return NULL;
 	p->database = mem_strdup(database);
+	p->state_dir = mem_strdup(state_dir);
 	p->ev_deadline = evtimer_new(base, on_deadline, p);
-	if (p->database != NULL && p->ev_deadline != NULL &&
+	if (p->database != NULL && p->state_dir != NULL &&
+	    p->ev_deadline != NULL &&
 	    evtimer_add(p->ev_deadline, &patience) == 0)
 		p->connector = conn_start(base, database, on_connected, p);
 	if (p->connector == NULL)
@@ -127,6 +138,7 @@ db_probe_free(struct db_probe **pp)
 		event_free(p->ev_deadline);
 	PQfinish(p->pg);
 	mem_free(p->database);
+	mem_free(p->state_dir);
 	mem_free(p);
 	*pp = NULL;
 }

@@ -10,7 +10,8 @@ struct db_probe;
 struct event_base;
 
 /* NULL if memory or a thread is lacking. */
-struct db_probe	*db_probe_start(struct event_base *, const char *database);
+struct db_probe	*db_probe_start(struct event_base *, const char *database,
+		    const char *state_dir);
 void		 db_probe_free(struct db_probe **);
 /* Both are false for NULL. */
 bool		 db_probe_is_for(const struct db_probe *, const char *database);

@@ -28,6 +28,7 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/receipt/receipt.h"
+#include "common/statedir/installation.h"
 #include "supervisor/supervisor.h"
 
 #define FILE_NAME	"incarnation"
@@ -190,10 +191,14 @@ static void
 history_enter(struct super *super)
 {
 	struct history *h = &super->history;
+	/* The subquery runs first, so a foreign database is not changed. */
 	struct db_call *c = db_call_new("enter", "select incarnation, why, "
-	    "is_new, is_applied, max_task_id, is_too_old "
+	    "is_new, is_applied, max_task_id, is_too_old, "
+	    "payonce.installation() "
 	    "from payonce.enter($1, $2, $3, $4, $5, $6, $7, $8, $9, $10), "
-	    "payonce.configure($11, $12)");
+	    "payonce.configure($11, $12) "
+	    "where (select payonce.installation() <> $13) is not true");
+	char id[INSTALLATION_ID_SIZE];
 	int64_t since = 0;
 	int err = receipt_kept_since(super->conf->state_dir, &since);
 
@@ -213,6 +218,7 @@ history_enter(struct super *super)
 	db_call_add_bool(c, h->is_behind);
 	db_call_add_i64(c, since);
 	rules_add(super, c);
+	db_call_add_text(c, installation_read(super->conf->state_dir, id));
 	super->session.is_asking = db_call_send(super->db, &c,
 	    history_on_entered, NULL) == 0;
 	if (!super->session.is_asking)
@@ -223,12 +229,20 @@ static void
 history_on_entered(struct super *super, enum db_outcome outcome,
     PGresult *res, void *arg)
 {
+	char text[INSTALLATION_TEXT_SIZE];
 	int err = PO_EIO;
 
 	(void)arg;
 	super->session.is_asking = false;
 	if (super->session.state != SESSION_SAFE)
 		return;		/* a new connection: all begins again */
+	if (outcome == DB_OK && PQntuples(res) == 0) {
+		(void)installation_refusal(super->conf->state_dir, text);
+		if (super->history.incarnation == NULL)
+			fatalx("refusing to start: %s", text);
+		session_wait(super, text);
+		return;
+	}
 	if (outcome == DB_OK && PQntuples(res) == 1) {
 		err = history_take(super, res);
 		if (err != 0)
@@ -247,7 +261,8 @@ history_on_entered(struct super *super, enum db_outcome outcome,
 static int
 history_take(struct super *super, PGresult *res)
 {
-	enum { ID, WHY, IS_NEW, IS_APPLIED, MAX_TASK_ID, IS_TOO_OLD };
+	enum { ID, WHY, IS_NEW, IS_APPLIED, MAX_TASK_ID, IS_TOO_OLD,
+	    INSTALLATION };
 	struct history *h = &super->history;
 	const char *id = PQgetvalue(res, 0, ID);
 	char *copy = NULL;
@@ -259,6 +274,8 @@ history_take(struct super *super, PGresult *res)
 	copy = mem_strdup(id);
 	if (copy == NULL)
 		return PO_ENOMEM;
+	installation_record(super->conf->state_dir,
+	    PQgetvalue(res, 0, INSTALLATION));
 	h->max_task_id = max;
 	h->is_told = PQgetvalue(res, 0, IS_APPLIED)[0] == 't';
 	h->is_behind = false;

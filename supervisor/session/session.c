@@ -42,7 +42,6 @@ static void	session_on_settings(struct super *, enum db_outcome, PGresult *,
 static int	session_note_server(struct super *, const char *system_id,
 		    int64_t timeline);
 static void	session_refuse(struct super *, const char *what);
-static void	session_wait(struct super *, const char *what);
 static void	session_refuse_schema(struct super *, int64_t version);
 static void	session_refuse_database(struct super *, const char *sqlstate);
 
@@ -213,7 +212,7 @@ session_refuse(struct super *super, const char *what)
 }
 
 /* Claims nothing, and looks again soon. */
-static void
+void
 session_wait(struct super *super, const char *what)
 {
 	struct session *s = &super->session;

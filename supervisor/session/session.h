@@ -38,6 +38,8 @@ void	 session_begin(struct super *);
 void	 session_set(struct super *, enum session_state);
 /* session_retry(): the step failed, it is tried again in a second. */
 void	 session_retry(struct super *);
+/* As session_retry(), and logs why no task is claimed. */
+void	 session_wait(struct super *, const char *what);
 void	 session_done(struct super *);
 
 #endif

@@ -224,6 +224,57 @@ class Reload(Case):
         self.assertRaises(ConnectionRefusedError, get, former)
 
 
+class OtherInstallation(Case):
+    REFUSAL = "belong to another installation's database"
+
+    def make_database(self):
+        name = next(NAMES)
+        site.db.execute(f"CREATE DATABASE {name}")
+        return f"dbname={name}", postgres.Session(site.db.conninfo.replace("dbname=payonce", f"dbname={name}"))
+
+    def test_its_database_is_refused(self):
+        def snapshot():
+            return [other.rows(f"TABLE payonce.{name}") for name in
+                    ("generation_task", "generation_task_id_seq", "incarnation", "host", "kind")]
+
+        name, other = self.make_database()
+        processes.run(site.top / "bin/payonce", "-d", other.conninfo, "migrate")
+        other.execute("SELECT payonce.enter('stranger', 'box', 1, '0', NULL, 0, 60, 86400)")
+        before = snapshot()
+        self.start()
+        self.host.payonce("enqueue", "picture", '{"prompt": "tag2 takes=3600"}')
+        task = processes.wait(lambda: site.db.rows("SELECT id FROM payonce.generation_task WHERE status = 'SUBMITTED'"),
+                              "the vendor's id")[0]["id"]
+        self.host.configure("retain { content = 1d }")
+        self.edit("dbname=payonce", name)
+        for command in ["reload"], ["purge", "--expired"], ["fetch", str(task)]:
+            status, output = self.host.payonce(*command, check=False)
+            self.assertEqual((status, self.REFUSAL in output), (1, True), output)
+        for clip in site.vendor.generations.values():
+            clip.seconds = 0
+        processes.wait(lambda: site.db.rows("SELECT FROM payonce.generation_task WHERE id = %s AND status = 'SUCCEEDED'",
+                                            task), "the result")
+        self.host.kill()
+        status, output = processes.run(site.top / "bin/payonced", "-f", "-c", self.host.conf, check=False)
+        self.assertEqual((status, self.REFUSAL in output), (10, True), output)
+        self.assertEqual(snapshot(), before)
+        self.assertTrue((self.host.dir / f"state/artifacts/{task}.1/0.png").exists())
+        # The message says how to use it in place of a lost database.
+        os.unlink(re.search(r"delete (\S+)", output)[1])
+        self.host.start()
+        processes.wait(lambda: other.rows("SELECT FROM payonce.generation_task"), "the restored order")
+
+    def test_a_copy_from_before_this_host_is_accepted(self):
+        site.db.execute("SELECT payonce.enter('earlier', 'box', 1, '0', NULL, 0, 5, 86400)")
+        name, copy = self.make_database()
+        processes.run("sh", "-c", '"$0/pg_dump" "$1" | "$0/psql" -q "$2"', postgres.find_programs(),
+                      site.db.conninfo, copy.conninfo)
+        self.start()
+        self.edit("dbname=payonce", name)
+        self.host.payonce("reload")
+        processes.wait(lambda: copy.rows("SELECT FROM payonce.host WHERE owner = %s", self.host.id()), "the host")
+
+
 class Stop(Case):
     def test_an_idle_host_does_not_wait_for_a_heartbeat(self):
         self.start()
