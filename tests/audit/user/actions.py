@@ -766,15 +766,13 @@ def retouch_and_move(user):
         side.save()
         interrupt(user)
         user.vendor.recover()
-        moved = folder.rename(folder.with_name("moved"))
-        user.stored[moved.name] = side.command().replace(shlex.quote(side.name), moved.name)
+        side.moved_to = "moved"
+        folder = folder.rename(folder.with_name(side.out))
+        user.stored[side.out] = side.command()
         state = ["--state", advice.option(side.command(), "--state")] * ("--state" in side.options)
-        end = user.type(shlex.join(["payonce", "batch", moved.name, *state, "--yes"]))
-        assert end["status"] == 0 and (moved / "2.mp4").read_bytes() == retouched, "the edit has not followed its row"
-        moved.rename(folder)
-        user.advice = []
+        assert user.type(shlex.join(["payonce", "batch", side.out, *state, "--yes"]))["status"] == 0, "the short form has failed"
         user.finish()
-        assert (folder / "2.mp4").read_bytes() == retouched, "the edit was undone"
+        assert (folder / "2.mp4").read_bytes() == retouched, "the edit has not followed its row"
 
 
 @action()

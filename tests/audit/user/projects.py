@@ -159,11 +159,16 @@ class Project:
 class Sheet(Project):
     is_workbook = False
     limits_tokens = True
+    moved_to = None
     handbook = 0  # tokens that the prompt has beside its row
 
     @property
     def name(self):
         return f"{self.label}my 'best' results"
+
+    @property
+    def out(self):
+        return self.moved_to or self.name
 
     def save(self):
         is_text = "text" in self.traits
@@ -188,7 +193,7 @@ class Sheet(Project):
                 book.writestr(path, xml.format(rows="".join(f"<row>{row}</row>" for row in rows), formats=formats, styles=styles))
 
     def command(self, *more, without=()):
-        words = ["payonce", "batch", self.provider, f"{self.label}sheet.csv", "--out", self.name, "--model", self.model]
+        words = ["payonce", "batch", self.provider, f"{self.label}sheet.csv", "--out", self.out, "--model", self.model]
         words += ["--prompt", f"@{self.label}prompt.txt"] if "text" in self.traits else (
             ["--prompt", "{{prompt}}"] * (self.provider != "fal"))
         words += ["--max-tokens", str(TOKENS)] * ("text" in self.traits and self.limits_tokens)
@@ -201,11 +206,11 @@ class Sheet(Project):
 
     def lines(self):
         return [len(list(csv.reader(path.read_text().splitlines(True)))) - 1
-                for path in (self.desk.home / self.name).glob("*.csv")] or [0]
+                for path in (self.desk.home / self.out).glob("*.csv")] or [0]
 
     def results(self):
         """The answer that the output directory has for each tag of the sheet."""
-        out, texts = self.desk.home / self.name, {}
+        out, texts = self.desk.home / self.out, {}
         if (out / "answers.csv").exists():
             with open(out / "answers.csv", encoding="utf-8-sig", newline="") as file:
                 texts = {row["name"]: row.get("answer", "") for row in csv.DictReader(file)}
@@ -227,7 +232,7 @@ class Album(Sheet):
         return [f"{self.label}/{n}" for n in (1, 2, 3)]
 
     def results(self):
-        return answers_in(self.desk.home / self.name / "answers.csv")
+        return answers_in(self.desk.home / self.out / "answers.csv")
 
 
 class Unnamed(Sheet):
@@ -237,7 +242,7 @@ class Unnamed(Sheet):
         self.desk.write(f"{self.label}sheet.csv", "prompt\n" + "".join(f"row:{tag}\n" for tag in self.tags()))
 
     def results(self):
-        found = (answers_in(self.desk.home / self.name / f"{n}.mp4").get(tag) for n, tag in enumerate(self.tags(), 1))
+        found = (answers_in(self.desk.home / self.out / f"{n}.mp4").get(tag) for n, tag in enumerate(self.tags(), 1))
         return {tag: answer for tag, answer in zip(self.tags(), found, strict=True) if answer}
 
 
