@@ -38,11 +38,10 @@ put_delta(struct buf *out, struct jtext message)
 	char			 number[24];
 	int			 i, rc;
 
-	rc = put_changed(out, message, &no_calls, 1);
-	if (rc != 0 || jtext_is_empty(calls))
-		return rc;
-	out->len--;		/* the last brace */
-	rc = buf_puts(out, ",\"tool_calls\":[");
+	if (jtext_is_empty(calls))
+		return put_changed(out, message, &no_calls, 1);
+	rc = put_unclosed(out, message, &(struct change){ "tool_calls", "[" },
+	    1);
 	jtext_iter_init(&it, calls);
 	for (i = 0; rc == 0 && jtext_iter_next(&it, NULL, &v); i++) {
 		(void)snprintf(number, sizeof(number), "%d", i);
@@ -58,29 +57,23 @@ put_delta(struct buf *out, struct jtext message)
 static int
 put_completion(struct buf *out, struct jtext all)
 {
-	const struct change	 chunk[] = { { "choices", NULL },
-		    { "object", "\"chat.completion.chunk\"" } };
-	const struct change	 no_message = { "message", NULL };
+	const struct change	 chunk[] = {
+		    { "object", "\"chat.completion.chunk\"" },
+		    { "choices", "[" } };
+	const struct change	 delta[] = { { "message", NULL },
+		    { "delta", "" } };
 	struct jtext_iter	 it;
 	struct jtext		 choice;
 	int			 n, rc;
 
 	if ((rc = buf_puts(out, "data: ")) == 0)
-		rc = put_changed(out, all, chunk, 2);
-	if (rc != 0)
-		return rc;
-	out->len--;
-	rc = buf_puts(out, ",\"choices\":[");
+		rc = put_unclosed(out, all, chunk, 2);
 	jtext_iter_init(&it, jtext_child(all, "choices"));
 	for (n = 0; rc == 0 && jtext_iter_next(&it, NULL, &choice); n++) {
 		if (n > 0)
 			rc = buf_putc(out, ',');
 		if (rc == 0)
-			rc = put_changed(out, choice, &no_message, 1);
-		if (rc != 0)
-			break;
-		out->len--;
-		rc = buf_puts(out, ",\"delta\":");
+			rc = put_unclosed(out, choice, delta, 2);
 		if (rc == 0)
 			rc = put_delta(out, jtext_child(choice, "message"));
 		if (rc == 0)

@@ -27,6 +27,8 @@ int	events_put(struct buf *, const char *url, struct jtext response);
 
 /* Appends the object with these changes; what it lacks is added. */
 int	put_changed(struct buf *, struct jtext, const struct change *, size_t);
+/* The same, but the caller completes the last value and closes the object. */
+int	put_unclosed(struct buf *, struct jtext, const struct change *, size_t);
 /* Appends ,"name":value */
 int	put_value(struct buf *, const char *name, struct jtext);
 

@@ -4,7 +4,7 @@
 #include "gateway/events.h"
 
 int
-put_changed(struct buf *out, struct jtext object, const struct change *c,
+put_unclosed(struct buf *out, struct jtext object, const struct change *c,
     size_t n)
 {
 	struct jtext_iter	 it;
@@ -14,7 +14,7 @@ put_changed(struct buf *out, struct jtext object, const struct change *c,
 	int			 rc = buf_putc(out, '{');
 
 	jtext_iter_init(&it, object);
-	while (rc == 0 && jtext_iter_next(&it, &key, &v)) {
+	while (rc == 0 && jtext_iter_next(&it, &key, &v) && key.at != NULL) {
 		for (i = 0; i < n && !jtext_is(key, c[i].name); i++)
 			;
 		if (i < n)
@@ -32,6 +32,15 @@ put_changed(struct buf *out, struct jtext object, const struct change *c,
 			rc = buf_puts(out, c[i].json);
 		comma = ",";
 	}
+	return rc;
+}
+
+int
+put_changed(struct buf *out, struct jtext object, const struct change *c,
+    size_t n)
+{
+	const int	 rc = put_unclosed(out, object, c, n);
+
 	return rc == 0 ? buf_putc(out, '}') : rc;
 }
 
