@@ -16,7 +16,9 @@
 #include "common/mem.h"
 #include "common/text.h"
 
-enum { BODY_MAX = 96 << 20, PARTS_MAX = 64, BOUNDARY_MAX = 200 };
+enum { BODY_MAX = 96 << 20, PARTS_MAX = 2000, BOUNDARY_MAX = 200 };
+/* Each name is compared with all others. */
+enum { PART_NAME_MAX = 1024 };
 
 /* One field of a form.  Borrowed from the body. */
 struct part {
@@ -101,7 +103,7 @@ read_parts(const char *body, size_t len, const char *boundary,
 		if (p->name == NULL)	/* .NET does not quote it */
 			p->name = head_value(head, n, " name=", ";\r",
 			    &p->name_len);
-		if (p->name == NULL)
+		if (p->name == NULL || p->name_len > PART_NAME_MAX)
 			return -1;
 		if (head_value(head, n, "filename=", "\"", &p->type_len) !=
 		    NULL && (p->type = head_value(head, n, "\nContent-Type: ",

@@ -75,7 +75,8 @@ refuse_body(struct call *c, int rc)
 	else
 		caller_fail(&c->caller, 400, "bad_input", c->type == CALL_API ?
 		    "The body must be a JSON object." : "The body must be a "
-		    "JSON object, or a form of at most 64 parts.");
+		    "JSON object, or a form of at most 2000 parts with "
+		    "names of at most 1024 bytes.");
 }
 
 /* "Prefer: wait=10": how long a client waits for more than an id. */

@@ -89,6 +89,14 @@ class Exact(TestCase):
         self.assertEqual(seen[0].headers.get_all("authorization"), ["Bearer " + v.KEY])
         self.assertEqual(v.ended(r)["status"], "SUCCEEDED")
 
+    def test_form_with_a_long_list(self):
+        part = b'--b\r\nContent-Disposition: form-data; name="%s"\r\n\r\nfox\r\n'
+        for name, count, status in (b"terms", 2000, 200), (b"terms", 2001, 400), (b"t" * 1025, 1, 400):
+            seen = v.script((200, JSON, DONE))
+            body = part % name * count + b"--b--\r\n"
+            r = gateway.call(CHAT, body, {"content-type": "multipart/form-data; boundary=b"})
+            self.assertEqual((r.status, [request.body for request in seen]), (status, [body] * (status == 200)))
+
     def test_compressed_response_is_decoded(self):
         v.script((200, JSON | {"content-encoding": "gzip"}, gzip.compress(DONE)))
         for r in gateway.call(CHAT, self.body), gateway.call("/v1/models"):
