@@ -51,12 +51,21 @@ struct linger_state {
 static char	 length_alias[sizeof(LENGTH)], coding_alias[sizeof(CODING)];
 static char	 room[256 << 10];
 
+/*
+ * libevent ends a line at a NUL, and takes a blank before the colon for a part
+ * of the name.  A proxy may read either differently, so such a line is replaced
+ * by one that libevent refuses.
+ */
 static void
 rename_header(char *line, size_t len, const char *name, const char *alias)
 {
 	const size_t	 n = strlen(name);
+	const bool	 is_named = len > n && strncasecmp(line, name, n) == 0;
 
-	if (len > n && line[n] == ':' && strncasecmp(line, name, n) == 0)
+	if (memchr(line, '\0', len) != NULL ||
+	    (is_named && (line[n] == ' ' || line[n] == '\t')))
+		memset(line, '?', len);
+	else if (is_named && line[n] == ':')
 		memcpy(line, alias, n);
 }
 
