@@ -56,7 +56,8 @@ unit_programs = \
 	tests/unit/worker/check_poll_times \
 	tests/unit/worker/check_proxy \
 	tests/unit/worker/check_result \
-	tests/unit/worker/check_shortage
+	tests/unit/worker/check_shortage \
+	tests/unit/worker/check_splice
 EXTRA_PROGRAMS += $(unit_programs) tests/unit/common/check_inject
 TESTS += $(unit_programs)
 tests_unit_gateway_check_caller_LDADD = $(LDADD) $(EVHTTP_LIBS)
