@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/jtext.h"
 #include "common/log.h"
 
 #define FUZZ_SEEDS_MAX	4096
@@ -57,6 +58,15 @@ fuzz_expect(bool is_true, const char *what)
 {
 	if (!is_true)
 		panic("%s: not true: %s", fuzz_name, what);
+}
+
+bool
+fuzz_is_json(const char *text, size_t len)
+{
+	enum jtext_type type;
+	struct jtext_fault fault;
+
+	return jtext_check(text, len, &type, &fault) == 0;
 }
 
 bool

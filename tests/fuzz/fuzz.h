@@ -19,6 +19,7 @@
 
 #define FUZZ_OUTCOMES_MAX	256
 #define FUZZ_INPUT_MAX		65536
+#define FUZZ_OUTPUT_MAX		(64 << 20)
 
 struct fuzz_outcome {
 	const char	*name;		/* NULL ends the list */
@@ -29,7 +30,7 @@ struct fuzz_outcome {
 extern const char			*const fuzz_name;
 extern const unsigned long		 fuzz_runs;	/* mutations */
 extern const struct fuzz_outcome	 fuzz_outcomes[];
-void	fuzz_seed(void);		/* calls fuzz_add() */
+void	fuzz_seed(void);		/* runs first, and calls fuzz_add() */
 int	LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
 /* fuzz.c */
@@ -40,6 +41,8 @@ void	fuzz_add(const void *, size_t);
 void	fuzz_count(size_t outcome);
 /* fuzz_expect() is an assertion of a target: says what and aborts. */
 void	fuzz_expect(bool is_true, const char *what);
+/* fuzz_is_json() tells whether the text is JSON that needs no repair. */
+bool	fuzz_is_json(const char *, size_t);
 /* fuzz_is_new() tells whether an outcome came for the first time since. */
 bool	fuzz_is_new(void);
 /* fuzz_report() prints the counts; the number of needed ones that lack. */

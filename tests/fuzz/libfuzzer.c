@@ -52,12 +52,13 @@ LLVMFuzzerInitialize(int *argc, char ***argv)
 {
 	static char folder[256], limit[64];
 	static char stats[] = "-print_final_stats=1", seed[] = "-seed=4711";
-	static char *ours[6];
+	static char timeout[] = "-timeout=20";
+	static char *ours[7];
 	const char *seconds = getenv("FUZZ_SECONDS");
 
+	fuzz_seed();
 	if (*argc != 1)
 		return 0;
-	fuzz_seed();
 	(void)snprintf(folder, sizeof(folder), "%s.corpus", fuzz_name);
 	if (seconds != NULL)
 		(void)snprintf(limit, sizeof(limit), "-max_total_time=%s",
@@ -69,8 +70,9 @@ LLVMFuzzerInitialize(int *argc, char ***argv)
 	ours[1] = limit;
 	ours[2] = stats;
 	ours[3] = folder;
-	ours[4] = seconds == NULL ? seed : NULL;
-	*argc = seconds == NULL ? 5 : 4;
+	ours[4] = timeout;
+	ours[5] = seconds == NULL ? seed : NULL;
+	*argc = seconds == NULL ? 6 : 5;
 	*argv = ours;
 	if (atexit(libfuzzer_report) != 0)
 		fatalx("atexit");
