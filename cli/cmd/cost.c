@@ -69,7 +69,7 @@ cost_row(const struct cli *cli, struct table *t, const struct spend *s,
 	for (i = 0; i < s->nby; i++) {
 		text = db_text(res, row, s->by[i]->column);
 		if (strcmp(s->by[i]->name, "job") == 0 &&
-		    ((name = db_text(res, row, "run")) != NULL ||
+		    ((name = db_optional(res, row, "run")) != NULL ||
 		    (name = folder_of_job(cli, text)) != NULL)) {
 			table_cellf(t, COLOUR_BOLD, "%s %s", text, name);
 			continue;

@@ -451,6 +451,17 @@ db_count(struct cli *cli, const char *sql, int nparams,
 const char *
 db_text(const PGresult *res, int row, const char *column)
 {
+#ifdef PAYONCE_INJECT
+	if (PQnfields(res) > 0 && PQfnumber(res, column) < 0)
+		panic("the query that begins with column %s has no column %s",
+		    PQfname(res, 0), column);
+#endif
+	return db_optional(res, row, column);
+}
+
+const char *
+db_optional(const PGresult *res, int row, const char *column)
+{
 	int	 n = PQfnumber(res, column);
 
 	if (n < 0 || PQgetisnull(res, row, n))

@@ -51,8 +51,13 @@ int	 db_count(struct cli *, const char *sql, int nparams,
 void	 db_explain(struct cli *, const PGresult *);
 /* db_refusal() is what the database said, without our name before it. */
 const char	*db_refusal(const PGresult *);
-/* db_text() is a field's text, NULL when the field is NULL or not there. */
+/*
+ * db_text() is a field's text, or NULL if the field is NULL.  In a build with
+ * fault points, it aborts if the query lacks the column.  db_optional() is for
+ * a column that only some of its queries have.
+ */
 const char	*db_text(const PGresult *, int row, const char *column);
+const char	*db_optional(const PGresult *, int row, const char *column);
 int64_t	 db_i64(const PGresult *, int row, const char *column, int64_t none);
 bool	 db_bool(const PGresult *, int row, const char *column);
 
