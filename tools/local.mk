@@ -5,8 +5,9 @@ TESTS += $(TEXT_CHECKS)
 
 EXTRA_DIST += tools/check-plpgsql tools/lint tools/new-files tools/run-tests \
 	tools/test-driver tools/test-summary tools/test-times \
-	tools/mypy.ini tools/t_lint.sh tools/t_driver.sh
-TESTS += tools/t_driver.sh
+	tools/mypy.ini tools/t_lint.sh tools/t_driver.sh \
+	tools/affected-tests tools/t_affected.sh
+TESTS += tools/t_driver.sh tools/t_affected.sh
 FULL_TESTS += tools/t_lint.sh
 .PHONY: lint
 lint: $(BUILT_SOURCES) config.h payonce$(EXEEXT)

@@ -31,3 +31,5 @@ CI_TESTS += tests/instance/t_totals.py
 EXTRA_DIST += tests/instance/t_totals.py
 FULL_TESTS += tests/instance/t_collection_ends.py
 EXTRA_DIST += tests/instance/t_collection_ends.py
+# It builds programs of its own, which have no sanitizer.
+UNSANITIZED_TESTS = tests/instance/t_bundle.py
