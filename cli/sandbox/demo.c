@@ -95,7 +95,7 @@ static size_t	keep_busy(pid_t *workers, size_t n);
 static void	worker_title(pid_t, char *ret, size_t cap);
 static int	report(struct demo *);
 static int	report_table(const struct cli *, const PGresult *);
-static void	report_parked(const struct cli *, const PGresult *);
+static void	report_parked(struct cli *, const PGresult *);
 static int	report_verdict(const struct demo *, const PGresult *);
 
 int
@@ -446,9 +446,19 @@ report_table(const struct cli *cli, const PGresult *res)
 	return rc;
 }
 
+static void
+report_advice(struct cli *cli, const char *task)
+{
+	PGresult	*res = db_query(cli, sql_show_task, 1, &task);
+
+	if (PQntuples(res) == 1)
+		advice_print(cli, stdout, res, 0, "   ");
+	PQclear(res);
+}
+
 /* Parked: the advice in full for the first, a pointer for the others. */
 static void
-report_parked(const struct cli *cli, const PGresult *res)
+report_parked(struct cli *cli, const PGresult *res)
 {
 	const char	*reason, *words, *status;
 	char		*head;
@@ -472,7 +482,7 @@ report_parked(const struct cli *cli, const PGresult *res)
 			    words : reason);
 		mem_free(head);
 		if (n++ == 0)
-			advice_print(cli, stdout, res, i, "   ");
+			report_advice(cli, db_text(res, i, "id"));
 	}
 	if (n > 1)
 		(void)printf("   (for %s the same; `payonce parked` says it "

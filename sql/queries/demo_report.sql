@@ -7,10 +7,7 @@ WITH bill AS (
     FROM unnest(string_to_array($2, E'\n')) l
     WHERE l <> ''
     GROUP BY 1)
-SELECT t.id, t.kind, t.status, t.reason, t.cost_actual, t.provider, t.own_id,
-    t.idempotency_key, t.poll_url, t.lookup_until, payonce.task_cause(t) AS cause,
-    t.remote_request_id AS request_id, t.result IS NOT NULL AS has_result,
-    to_char(t.submit_started_at, 'YYYY-MM-DD HH24:MI:SS TZ') AS marked_text,
+SELECT t.id, t.kind, t.status, t.reason, t.cost_actual,
     (SELECT string_agg('#' || p.id, ', ' ORDER BY p.id)
      FROM payonce.task_dep d
      JOIN payonce.generation_task p ON p.id = d.parent

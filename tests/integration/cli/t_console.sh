@@ -250,6 +250,7 @@ sql "SELECT payonce.host_seen('gone', 'box', 7, '1', '{}');
 	AND host = '$here'" >/dev/null
 gets 200 / -u "$ann"
 has 'Host gone may have sent them and is silent'
+ask show 4 | grep -q 'Host gone may have sent it' || fail 'show omits the silent host'
 sql "UPDATE payonce.task_event SET host = '$here' WHERE host = 'gone'" >/dev/null
 
 # the rest of the group at once: the mock fails a task's first request only
