@@ -90,6 +90,14 @@ class Artist(Storyteller):
 
     files, media = {}, []
 
+    @classmethod
+    def employ(cls, site):
+        super().employ(site)
+        cls.media.clear()
+
+    def draw(self, prompt, take):
+        return drawings.draw(prompt.split()[-1], take)
+
     def url(self, path):
         scheme = "https" if isinstance(self.connection, ssl.SSLSocket) else "http"
         return f"{scheme}://{self.headers['Host']}/{path}"
@@ -103,7 +111,7 @@ class Artist(Storyteller):
             return self.reply(200, {"upload_url": url, "file_url": url})
         self.media.append(request["prompt"])
         if self.path.endswith("/images/generations"):
-            picture = drawings.draw(request["prompt"].split()[-1], self.media.count(request["prompt"]))
+            picture = self.draw(request["prompt"], self.media.count(request["prompt"]))
             return self.reply(200, {"created": 1, "data": [{"b64_json": base64.b64encode(picture).decode()}],
                                     "usage": {"input_tokens": 12, "output_tokens": 200, "total_tokens": 212}})
         name = request["image_url"].rpartition("/")[2]

@@ -3,7 +3,7 @@
 
 usage: t_manuals.py [NAME...]
 
-Every code block must belong to a function of manuals/examples.py, own_keys.py, runs.py or service.py,
+Every code block must belong to a function of manuals/examples.py, media.py, own_keys.py, runs.py or service.py,
 or be listed in manuals/not_run.py with a reason.  After a release, add it to manuals/released.py.
 
 The examples of the last release, and all of own_keys.py, also run under its own programs.  Each difference
@@ -22,7 +22,7 @@ import unittest
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 from harness import postgres
-from manuals import effects, own_keys, released, runs, service  # noqa: F401
+from manuals import effects, media, own_keys, released, runs, service  # noqa: F401
 from manuals.examples import EXAMPLES
 from manuals.machine import Machine
 from manuals.not_run import NOT_RUN

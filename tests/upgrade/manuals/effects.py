@@ -14,12 +14,6 @@ VALUES = set("""attempts at_risk bought calls canceled failed hard held kept mis
     rebought refused replayed reused rows spent status succeeded unusable was_held""".split())
 # A pattern for each difference that is intended, with the words by which UPGRADING.md names it.
 NAMED = {
-    r"^\+ (.*: )?writes \S+/index\.html|^\+ writes pictures/answers\.csv": "also writes `index.html` and `answers.csv`",
-    r"^\+ .*: (writes|deletes) \S+/answers\.csv .*,file\\r": "also writes `index.html` and `answers.csv`",
-    r"^\+ .*shop\.xlsx .*: writes pictures/answers\.xlsx": "For a workbook it writes `answers.xlsx` too",
-    r"^- .*shop\.xlsx .*: writes pictures/replaced/1-1\.png": "A file that only gets another name leaves no copy",
-    r'batch openai_image .*: buys .*"gpt-image-2(\.6-flare)?"': "A new private batch of `openai_image`",
-    r"batch (gpt-image-2|openai_image) .*results\.csv .*,0\.(04752|05268),": "Estimates for pictures and speech",
 }
 
 

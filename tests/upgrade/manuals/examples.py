@@ -50,12 +50,12 @@ def order_in_a_transaction(m, text):
     has(output, "^1$", *[r"^SUCCEEDED\|.*artifacts.*\|0.03"] * ("SELECT status" in text))
 
 
-@example(r"\ASELECT payonce.enqueue", r'^\{"output"')
+@example(r"\ASELECT payonce.enqueue\(", r'^\{"output"')
 def order_and_result(m, text, shape):
     m.start()
     m.psql(text)
     result, shape = m.task(1)["result"], json.loads(shape)
-    has(m.psql(text), r"^SUCCEEDED\|0.03")
+    has(m.psql(text), r"^SUCCEEDED\|0.03" if text.count("SELECT") > 1 else "^1$")
     same(len(m.charges()), 1)
     assert result.keys() >= shape.keys() and "url" in result["output"]["images"][0]
     assert result["artifacts"][0].keys() >= shape["artifacts"][0].keys()

@@ -22,7 +22,9 @@ NOT_RUN = {
     "setup creates a system user and starts a service; tests/integration/cli/t_setup.sh runs it "
     "with these options": [r"\Apayonce setup fal", r"\Ainstall -m 600 -o payonce"],
     "it installs the bundle, as tests/instance/t_bundle.py does": [r"\Apip install \./payonce", r"\Atar -xf payonce"],
-    "it needs Docker; tests/deploy checks the image's entry point": ["docker compose"],
+    "it needs Docker; tests/deploy checks the image's entry point": [
+        "docker compose", "docker build", r"\Acd ~/tickets", r'\A"mounts"',
+    ],
     "configuration of another program; t_console.sh and t_metrics.sh check what it relies on": [
         "^rule_files:", "ssl_certificate",
     ],

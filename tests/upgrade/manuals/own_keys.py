@@ -96,7 +96,7 @@ def first_workbook(m, text):
         has((user.dir / "triaged/answers.csv").read_text(), "^tag2 Köln,tech")
 
 
-@example(r"\Aexport OPENAI_API_KEY=sk-\.\.\.\npayonce batch", r"\Apayonce batch gpt.*--limit 5",
+@example(r"\Aexport OPENAI_API_KEY=sk-\.\.\.\npayonce batch (?!gpt-image)", r"\Apayonce batch gpt.*--limit 5",
          r"\Apayonce batch gpt.*--half-price")
 def batches_of_texts(m, first, trial, half):
     with Laptop(m) as user:
@@ -113,7 +113,7 @@ def batches_of_texts(m, first, trial, half):
             user.do(half.strip().replace("triaged", "cheap") + " --settings quick.conf --yes --json", buys, None)
 
 
-@example(r"\Apayonce batch gpt-image.*xlsx")
+@example(r"\Apayonce batch gpt-image.*shop\.xlsx")
 def workbook_of_pictures(m, text):
     with Laptop(m) as user:
         for products, buys in (["tag1", "tag2"], 2), (["tag1", "tag2"], 0), (["tag3", "tag1"], 1):
@@ -121,6 +121,16 @@ def workbook_of_pictures(m, text):
                 book.add_worksheet().write_column(0, 0, ["product", *products])
             user.do(f"{text.strip()} --yes --json", buys)
         same(len({path.read_bytes() for path in user.dir.glob("pictures/**/*.png")}), 3)
+
+
+@example(r"\Apayonce run nightly --real-money", r"\Apayonce batch gpt-5.*urgency:integer")
+def exported_key(m, command, batch):
+    with Laptop(m) as user:
+        prompts(user, 1)
+        user.write("tickets.csv", "Ticket Text\ntag2\n")
+        for buys in 1, 0:
+            user.do(command, buys)
+            user.do(f"{batch.strip()} --yes --json", buys, None)
 
 
 @example(r"\Apayonce budget --limit 10 --per day", r"\Apayonce rebuy yes$")

@@ -269,11 +269,19 @@ def fourth_tutorial(m, page):
     follow_tutorial(m, page)
 
 
+@example("acbd1b4a:doc/TUTORIAL.md")
+def fifth_tutorial(m, page):
+    follow_tutorial(m, page)
+
+
 def follow_tutorial(m, page):
     python = sdk_python()
     with tutorial.home.Home(binaries="/none") as site:
-        tutorial.Storyteller.employ(site)
+        tutorial.Artist.employ(site)
+        site.write("fal.conf", tutorial.FAL.format(url=site.till.url, host=site.till.host))
         processes.directory(site.dir / "download")
         programs = tutorial.home.programs(m.build, m.sources)
         site.write("download/quickstart", f"#!/bin/sh\nln -s {programs} build\n").chmod(0o755)
         tutorial.follow(site, page, python, "./quickstart")
+        if "payonce batch clips" in page:
+            tutorial.check_media(site)

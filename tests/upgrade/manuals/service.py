@@ -152,3 +152,26 @@ def decision_of_an_application(m, text):
     m.sh("payonce hold image --note test")
     has(m.psql(text), r"^42\|.+\|0\.03")
     same((m.task(42, "PENDING")["customer"], len(m.charges())), ("ann", 1))
+
+
+@example(r"\AUPDATE film SET job")
+def step_made_again(m, text):
+    m.start()
+    m.psql("""CREATE TABLE film AS SELECT 1 AS id, 'ann' AS customer, 'A red fox in the snow' AS scene, jsonb '{"steps": {
+        "still": {"kind": "image", "input": {"prompt": "a fox"}}, "clip": {"kind": "clip", "input": {"prompt": "a fox"}}}}' AS job;
+        SELECT payonce.enqueue_job(job, dedupe_key => 'film 1', customer => customer) FROM film""")
+    for _ in range(2):
+        processes.wait(lambda: all(task["status"] == "SUCCEEDED" for task in m.tasks()), "the steps")
+        m.psql(text)
+    same((sorted(task["kind"] for task in m.tasks()), len(m.charges())), (["clip", "clip", "image"], 3))
+
+
+@example(r"AS plan \\gset", r"\ASELECT payonce.enqueue_job.*:'plan'")
+def steps_of_a_plan(m, plan, scenes):
+    m.start("kind chat { provider = openai_chat  model = gpt-4o }")
+    m.psql(plan)
+    job = m.task(1)["job_id"]
+    for _ in range(2):
+        m.psql(f"{plan.partition('SELECT payonce')[0]}\\set job {job}\n{scenes}")
+        processes.wait(lambda: all(task["status"] == "SUCCEEDED" for task in m.tasks()), "the steps")
+    same(([task["kind"] for task in m.tasks()], len(m.charges())), (["chat", *["image"] * 5], 6))
