@@ -339,7 +339,7 @@ static int
 send_file(struct page *p, const PGresult *res)
 {
 	const char	*path = db_text(res, 0, "path");
-	const char	*text = db_text(res, 0, "text");
+	const char	*text = db_optional(res, 0, "text");
 	struct stat	 st;
 	int		 fd = path == NULL ? -1 :
 			    service_open_file(p->console->files, path, &st);
@@ -350,7 +350,8 @@ send_file(struct page *p, const PGresult *res)
 		(void)evhttp_add_header(p->headers, "Cache-Control",
 		    "private, max-age=60");
 		return download_prepare(p->request_headers, p->headers, p->out,
-		    fd, db_text(res, 0, "type"), db_text(res, 0, "filename"));
+		    fd, db_optional(res, 0, "type"),
+		    db_text(res, 0, "filename"));
 	}
 	if (path != NULL)
 		(void)snprintf(p->missing, sizeof(p->missing), "%.*s",

@@ -63,7 +63,7 @@ static int
 put_last_poll(const struct call *c, const PGresult *res, int row,
     struct evbuffer *out)
 {
-	const char	*relayed = db_text(res, row, "response");
+	const char	*relayed = db_optional(res, row, "response");
 	const int64_t	 said = db_i64(res, row, "http_status", 200);
 	const int	 status = said >= 400 && said < 600 ? (int)said : 200;
 	struct buf	 body;

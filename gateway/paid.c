@@ -60,7 +60,8 @@ paid_admitted(struct call *c, const PGresult *res, int row)
 	(void)snprintf(c->id, ID_TEXT, "%s", db_text(res, row, "call_id"));
 	(void)snprintf(c->task, ID_TEXT, "%s", db_text(res, row, "task_id"));
 	call_move(c, CALL_AWAIT);
-	c->paid.is_attached = db_bool(res, row, "is_old");
+	c->paid.is_attached = text_is_same(db_optional(res, row, "is_old"),
+	    "t");
 	c->paid.is_local = db_bool(res, row, "is_local");
 	order_done(&c->order);
 	if (c->paid.is_attached)

@@ -71,7 +71,7 @@ on_entered(void *arg, const PGresult *res)
 	struct gateway	*g = arg;
 
 	g->has_lease = res != NULL;
-	if (res != NULL)
+	if (db_optional(res, 0, "lease_ms") != NULL)
 		g->lease_ms = db_i64(res, 0, "lease_ms", g->lease_ms);
 }
 

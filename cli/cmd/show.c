@@ -245,7 +245,7 @@ past_attempts(const struct cli *cli, const PGresult *past)
 static const char *
 who_did(const PGresult *events, int row)
 {
-	const char	*who = db_text(events, row, "who");	/* of a job */
+	const char	*who = db_optional(events, row, "who"); /* of a job */
 
 	if (who == NULL)
 		who = db_text(events, row, "host");

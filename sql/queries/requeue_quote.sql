@@ -15,7 +15,8 @@ sampled AS MATERIALIZED (
 	       payonce.quote_basis((task).kind, (task).model, (task).job_id) AS basis
 	  FROM bought GROUP BY (task).kind, (task).model, (task).job_id)
 SELECT p.currency, sum(p.cost) AS cost, count(*) AS tasks,
-       count(*) - count(p.cost) AS unpriced, NULL AS unknown_kind
+       count(*) - count(p.cost) AS unpriced, NULL AS unknown_kind,
+       0 AS unbounded, 0 AS stored
   FROM sampled s CROSS JOIN unnest(s.ids) i JOIN bought ON (task).id = i
   LEFT JOIN payonce.quote((task).kind, (task).input, (task).model, s.basis) e ON true,
        LATERAL (SELECT CASE WHEN $2 THEN (task).currency ELSE e.currency END,

@@ -32,11 +32,16 @@ static unsigned int
 paid_steps(const struct conf *conf, const char *cause, const char *provider)
 {
 	PGresAttDesc	 columns[] = { { .name = lent("cause") },
-			    { .name = lent("provider") } };
+			    { .name = lent("provider") },
+			    { .name = lent("request_id") },
+			    { .name = lent("poll_url") },
+			    { .name = lent("has_result") },
+			    { .name = lent("lookup_until") } };
 	PGresult	*res = PQmakeEmptyPGresult(NULL, PGRES_TUPLES_OK);
 	unsigned int	 steps;
 
-	ck_assert(PQsetResultAttrs(res, 2, columns));
+	ck_assert(PQsetResultAttrs(res, sizeof(columns) / sizeof(*columns),
+	    columns));
 	ck_assert(PQsetvalue(res, 0, 0, lent(cause), (int)strlen(cause)));
 	ck_assert(PQsetvalue(res, 0, 1, lent(provider), (int)strlen(provider)));
 	steps = cause_steps(conf, res, 0);
