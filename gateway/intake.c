@@ -76,7 +76,9 @@ rename_headers(struct evbuffer *in)
 	const size_t	 len = evbuffer_get_length(in);
 	char		*at = (char *)evbuffer_pullup(in, -1), *next;
 
-	for (const char *end = at + len; at != NULL && at < end &&
+	if (at == NULL)
+		return;
+	for (const char *end = at + len; at < end &&
 	    (next = memchr(at, '\n', (size_t)(end - at))) != NULL &&
 	    next - at > (*at == '\r'); at = next + 1) {
 		rename_header(at, (size_t)(next - at), LENGTH, length_alias);
