@@ -330,7 +330,7 @@ store(struct cli *cli, const struct attachment *f)
 		    store_parts(cli, f, part, &sum) &&
 		    (!is_own || execute(cli, "COMMIT"));
 	if (!is_done)
-		PQclear(db_try(cli, "ROLLBACK", 0, NULL));
+		PQclear(PQexec(cli->db, "ROLLBACK"));
 	sha256_free(&sum);
 	mem_free(part);
 	return is_done ? 0 : EXIT_CODE_FAILED;
