@@ -240,7 +240,8 @@ complete_batch(struct line *l)
 	line_note(l, w.model == NULL, line_is_real(l) ? "MODEL" : "KIND");
 	line_note(l, w.file == NULL, "FILE");
 	line_note(l, w.out == NULL, "--out");
-	has_words = l->nmissing == 0 && !w.lacks_prompt;
+	has_words = w.model != NULL && w.file != NULL && w.out != NULL &&
+	    !w.lacks_prompt;
 	if (has_words && !l->adds_money && (access(w.out, F_OK) == 0 ||
 	    line_has("prompt|template|env-file") || !line_is_file(".env")))
 		return 0;
