@@ -10,7 +10,6 @@
 #include <sys/un.h>
 
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -65,7 +64,8 @@ walk_request(struct buf *body)
 		fuzz_expect(strncasecmp(line, "content-length ", 15) != 0,
 		    "a blank before the colon is refused");
 		if (strncasecmp(line, "content-length:", 15) == 0) {
-			len = strtoull(line + 15, NULL, 10);
+			(void)framing_number(line + 15 + strspn(line + 15,
+			    " \t"), 10, &len);
 			count++;
 		} else if (strncasecmp(line, "transfer-encoding:", 18) == 0) {
 			f.is_chunked = true;

@@ -4,7 +4,6 @@
  * The oracle is Jansson.  Both readers must accept the same texts, and find the
  * same members and strings in them.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include <jansson.h>
@@ -78,13 +77,12 @@ compare(struct jtext ours, json_t *theirs)
 		    strcmp(text, json_string_value(theirs)) == 0,
 		    "the same string");
 		mem_free(text);
-	} else if (json_is_real(theirs))
-		fuzz_expect(jtext_type(ours) == JTEXT_NUMBER && strtod(ours.at,
-		    NULL) == json_real_value(theirs), "the same number");
-	else
-		fuzz_expect(ours.at != NULL && *ours.at == (json_is_true(
-		    theirs) ? 't' : json_is_false(theirs) ? 'f' : 'n'),
-		    "the same literal");
+	} else {
+		member = json_loadb(ours.at, ours.len, FLAGS, NULL);
+		fuzz_expect(json_equal(member, theirs) && (jtext_type(ours) ==
+		    JTEXT_NUMBER) == json_is_real(theirs), "the same scalar");
+		json_decref(member);
+	}
 }
 
 static void
