@@ -33,3 +33,5 @@ FULL_TESTS += tests/instance/t_collection_ends.py
 EXTRA_DIST += tests/instance/t_collection_ends.py
 # It builds programs of its own, which have no sanitizer.
 UNSANITIZED_TESTS = tests/instance/t_bundle.py
+# It needs seccomp, and hides /proc, without which ASan cannot run.
+UNSANITIZED_TESTS += tests/instance/t_features.py

@@ -13,8 +13,7 @@ from . import released
 VALUES = set("""attempts at_risk bought calls canceled failed hard held kept misread new_tasks parked purged
     rebought refused replayed reused rows spent status succeeded unusable was_held""".split())
 # A pattern for each difference that is intended, with the words by which UPGRADING.md names it.
-NAMED = {
-}
+NAMED = {}
 
 
 def of_json(value, path=""):
