@@ -177,6 +177,7 @@ class Recalled(TestCase):
         first = self.go(STREAMS, bought=8)
         vendor.objects.clear()
         self.assertEqual(self.go(STREAMS), first)
+        self.assertNotIn("refused", self.err)
 
 
 vendor = Vendor()

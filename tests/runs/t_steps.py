@@ -22,7 +22,8 @@ if "PAYONCE_MOUNTS" not in os.environ:
 JSON = {"Content-Type": "application/json"}
 # Requests that belong to no run attempt, and entries of the report that are no refusals.
 NO_RUN = {"callback.c", "pass.c"}
-NO_REFUSAL = {"passed", "missing", "recalled", "deleted", "without_preload", "failed", "failed_free", "still_running", "bad_range"}
+NO_REFUSAL = {"passed", "missing", "recalled", "streamed", "deleted", "without_preload",
+              "failed", "failed_free", "still_running", "bad_range"}
 KEYS = "FAL_KEY", "OPENAI_API_KEY"
 SEND = """
 import os, sys, urllib.error, urllib.request
