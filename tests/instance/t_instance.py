@@ -66,7 +66,12 @@ class Instance(TestCase):
 
         # Advice works when pasted, with whichever option found the instance.
         h.environment["XDG_STATE_HOME"] = f"{h.dir}/elsewhere"
+        # A configuration file starts no instance, so the console keeps it running.
+        console = h.start("payonce", "console", "--state", h.state)
+        read_until(console, "Ctrl-C")
         self.assertIn("#2", h.verb("parked", PAYONCE_CONF=h.state / "payonce.conf"))
+        console.terminate()
+        finish(console)
         advice = h.verb("show", 99, "--state", h.state, status=1)
         self.assertIn("parked", h.paste(re.search("`(.*)`", advice)[1]))
         for words in ["parked"], ["show", 2]:
