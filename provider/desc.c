@@ -26,6 +26,7 @@ struct reader {
 	int		 rc;
 };
 
+static uint32_t	hash_key(const char *);
 static void	item_done(struct desc_item *);
 static int	item_fill(struct desc_item *, const char *,
 		    const char *const *, size_t, const char *, int);
@@ -110,10 +111,12 @@ desc_unset(struct desc *d, const char *key)
 const struct desc_item *
 desc_find(const struct desc *d, const char *key)
 {
+	const uint32_t hash = hash_key(key);
 	size_t i = 0;
 
 	for (i = 0; i < d->count; i++)
-		if (strcmp(d->items[i].key, key) == 0)
+		if (d->items[i].hash == hash &&
+		    strcmp(d->items[i].key, key) == 0)
 			return &d->items[i];
 	return NULL;
 }
@@ -184,6 +187,17 @@ desc_deserialize(const void *data, size_t len, struct desc **ret)
 	return 0;
 }
 
+/* Loading a configuration looks up every known key in every provider. */
+static uint32_t
+hash_key(const char *key)
+{
+	uint32_t hash = 0;
+
+	for (; *key != '\0'; key++)
+		hash = hash * 31 + (unsigned char)*key;
+	return hash;
+}
+
 static void
 item_done(struct desc_item *item)
 {
@@ -201,6 +215,7 @@ item_fill(struct desc_item *item, const char *key, const char *const *values,
     size_t nvalues, const char *file, int line)
 {
 	item->line = line;
+	item->hash = hash_key(key);
 	if ((item->key = mem_strdup(key)) == NULL)
 		return PO_ENOMEM;
 	if (file != NULL && (item->file = mem_strdup(file)) == NULL)

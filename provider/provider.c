@@ -40,7 +40,8 @@ struct list {
 static void	fault(struct compile *c, const char *key, const char *fmt,
 		    ...) __attribute__((format(printf, 3, 4)));
 static void	check_name(struct compile *c, const char *name);
-static void	read_key(struct compile *c, const struct provider_key *key);
+static void	read_key(struct compile *c, const struct provider_key *key,
+		    const struct desc_item *item);
 static void	read_list(struct compile *c, const struct provider_key *key,
 		    const struct desc_item *item, void *place);
 static bool	read_value(struct compile *c, const struct provider_key *key,
@@ -73,7 +74,8 @@ compile_one(const struct desc *d, struct provider *rows, struct provider **ret,
     char **ret_error)
 {
 	struct compile c = { .desc = d };
-	size_t i = 0;
+	const struct desc_item *item = NULL;
+	size_t i = 0, known = 0;
 	int rc = 0;
 
 	*ret_error = NULL;
@@ -81,10 +83,13 @@ compile_one(const struct desc *d, struct provider *rows, struct provider **ret,
 	if ((c.p = mem_alloc(sizeof(*c.p))) == NULL ||
 	    (c.p->name = mem_strdup(d->name)) == NULL)
 		c.rc = PO_ENOMEM;
-	for (i = 0; c.rc == 0 && i < d->count; i++)
+	for (i = 0; c.rc == 0 && i < provider_keys_count; i++) {
+		item = desc_find(d, provider_keys[i].name);
+		known += item != NULL;
+		read_key(&c, &provider_keys[i], item);
+	}
+	for (i = 0; c.rc == 0 && known != d->count && i < d->count; i++)
 		check_name(&c, d->items[i].key);
-	for (i = 0; c.rc == 0 && i < provider_keys_count; i++)
-		read_key(&c, &provider_keys[i]);
 	if (c.rc == 0 && desc_find(d, "base") == NULL)
 		fault(&c, "base", "expected the API's address such as "
 		    "\"https://api.example\", found nothing");
@@ -411,9 +416,9 @@ check_name(struct compile *c, const char *name)
 }
 
 static void
-read_key(struct compile *c, const struct provider_key *key)
+read_key(struct compile *c, const struct provider_key *key,
+    const struct desc_item *item)
 {
-	const struct desc_item *item = desc_find(c->desc, key->name);
 	void *place = (char *)c->p + key->at;
 	struct desc_item usual = { .values = (char **)key->usual_list };
 

@@ -35,6 +35,7 @@ struct desc_item {
 	size_t	  nvalues;
 	char	 *file;		/* where it stood; NULL = not from a file */
 	int	  line;
+	uint32_t  hash;		/* of the key */
 };
 
 struct desc {

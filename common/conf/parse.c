@@ -405,9 +405,9 @@ blank_comments(char *text)
 			quote = *text;
 			continue;
 		}
-		if (strncmp(text, "\u00a0", 2) == 0)
+		if (text[0] == '\xc2' && text[1] == '\xa0')
 			text[0] = text[1] = ' ';
-		if (strncmp(text, "\xe2\x80", 2) == 0 &&
+		if (text[0] == '\xe2' && text[1] == '\x80' &&
 		    (text[2] & 0xf8) == 0x98 &&
 		    strchr(" \t\n={,", before) != NULL)
 			return text;
