@@ -337,8 +337,10 @@ BEGIN
 		   AND t.job_id + 0 = p_job
 		   AND t.created_at < now() - interval '0.5 seconds'
 		 GROUP BY 1) q,
+	       -- A claimed call has a slot, but it reserves nothing before its mark.
 	       LATERAL (SELECT count(*) FROM payonce.generation_task t
-		WHERE t.kind = q.kind AND t.status IN ('RUNNING', 'SUBMITTED'))
+		WHERE t.kind = q.kind AND t.status IN ('RUNNING', 'SUBMITTED')
+		  AND (q.is_reserved IS NOT TRUE OR t.submit_started_at IS NOT NULL))
 		r(calls)
 	 WHERE q.error IS NOT NULL OR q.is_reserved
 	    OR r.calls >= (SELECT min(nullif(

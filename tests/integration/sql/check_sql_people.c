@@ -331,6 +331,35 @@ START_TEST(a_budget_is_known_by_code_or_by_old_text)
 }
 END_TEST
 
+/* Of four claimed calls, one is sent, one finds no room, and two are next. */
+START_TEST(only_sent_calls_hold_a_reservation)
+{
+	PGconn	*db = sqltask_new_db();
+	char	*list;
+
+	pgtest_exec(db, "INSERT INTO payonce.budget (name, per, hard, currency,"
+	    " by_host) VALUES ('all', 'ever', 1, 'USD', 'h1');"
+	    " SELECT payonce.enqueue('image', '{}', job_id => 7)"
+	    " FROM generate_series(1, 4);"
+	    " SELECT test.claim('h1', '{image}', '{mock}', '{m}', '{4}', 600,"
+	    " false)");
+	for (int id = 1; id <= 2; id++)
+		pgtest_exec(db, "SELECT t.write('h1', %d, t.token(%d),"
+		    " '{\"op\": \"mark\", \"cost\": 0.6}')", id, id);
+	pgtest_exec(db, "SELECT t.write('h1', 2, t.token(2),"
+	    " '{\"op\": \"release\", \"reason\": \"mark_lost\"}')");
+	/* A wait is reported only after half a second. */
+	pgtest_exec(db, "SET session_replication_role = replica;"
+	    " UPDATE payonce.generation_task"
+	    " SET created_at = created_at - interval '1 second'");
+	list = pgtest_list(db, "SELECT w->>'for', w->>'running'"
+	    " FROM payonce.run_waiting(7) w");
+	ck_assert_str_eq(list, "reservation,1");
+	free(list);
+	PQfinish(db);
+}
+END_TEST
+
 START_TEST(no_requeue_in_haste)
 {
 	PGconn	*db = sqltask_new_db();
@@ -853,6 +882,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, resolve_adopts);
 	tcase_add_test(tc, an_adopted_id_is_corrected);
 	tcase_add_loop_test(tc, a_budget_is_known_by_code_or_by_old_text, 0, 4);
+	tcase_add_test(tc, only_sent_calls_hold_a_reservation);
 	tcase_add_test(tc, no_requeue_in_haste);
 	tcase_add_test(tc, requeue_after_a_whole_answer);
 	tcase_add_test(tc, a_silent_host_may_know);
