@@ -114,8 +114,8 @@ class Site(installation.Installation):
     def start_release(self, build: pathlib.Path) -> installation.Host:
         """A host of an earlier release, which serves the kind chat."""
         old, settings = processes.directory(self.top / "old"), self.settings
-        for path in build / "payonced", build / "payonce-worker", build / "payonce-gateway":
-            shutil.copy(path, old)
+        for name in "payonce", "payonced", "payonce-worker", "payonce-gateway":
+            shutil.copy(build / name, old)
         shutil.copy(build.parent / "etc/providers.d/openai_chat.conf", old)
         self.settings = f"""database = "{self.cluster.conninfo("service")}"  lease = {self.lease}
             worker_path = "{old}/payonce-worker"  providers = {{"{old}/*.conf"}}
