@@ -10,6 +10,10 @@ AM_CFLAGS = -std=gnu11 -include config.h $(WARN_CFLAGS) $(HARD_CFLAGS) \
 	$(SAN_CFLAGS) $(BSD_CFLAGS) $(CRYPTO_CFLAGS) $(CURL_CFLAGS) $(DECODE_CFLAGS) \
 	$(EVENT_CFLAGS) $(JSON_CFLAGS) $(PQ_CFLAGS)
 AM_LDFLAGS = -Wl,--as-needed $(HARD_LDFLAGS) $(SAN_CFLAGS)
+# Every program needs common/process/sanitizer.c, although few of them call it.
+if SANITIZER
+AM_LDFLAGS += -Wl,-u,sanitizer_report_dir
+endif
 
 bin_PROGRAMS =
 sbin_PROGRAMS =

@@ -42,6 +42,8 @@ libcommon_a_SOURCES = \
 	common/pcm.h \
 	common/process/priv.c \
 	common/process/priv.h \
+	common/process/sanitizer.c \
+	common/process/sanitizer.h \
 	common/process/secret.c \
 	common/process/secret.h \
 	common/receipt/receipt.c \

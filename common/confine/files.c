@@ -31,6 +31,7 @@
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/process/features.h"
+#include "common/process/sanitizer.h"
 
 #define ABI_MIN		2	/* rename between folders: Linux 5.19 */
 #define ABI_TRUNCATE	3
@@ -165,6 +166,7 @@ confine_files(const struct confine_paths *paths)
 	files_allow(ruleset, paths->writable[0], writing);
 	files_allow(ruleset, paths->writable[1], writing);
 	files_allow(ruleset, paths->writable[2], writing);
+	files_allow(ruleset, sanitizer_report_dir(), writing);
 #ifdef PAYONCE_INJECT
 	if (getenv("PAYONCE_INJECT_DIR") != NULL)
 		files_allow(ruleset, getenv("PAYONCE_INJECT_DIR"), writing);

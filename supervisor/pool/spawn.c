@@ -34,7 +34,7 @@
 
 struct spawn_words {
 	const char	*argv[20];
-	char		*env[5];
+	char		*env[7];
 	char		*secret;
 	bool		 keeps_stderr;
 };
@@ -56,6 +56,9 @@ words_env(struct spawn_words *w)
 	static const char *const kept[] = { "PAYONCE_LOG", "JOURNAL_STREAM",
 #ifdef PAYONCE_INJECT
 		"PAYONCE_INJECT_DIR",
+#endif
+#ifdef PAYONCE_SANITIZED
+		"ASAN_OPTIONS", "UBSAN_OPTIONS",
 #endif
 		NULL };
 	const char *value = NULL;

@@ -92,8 +92,9 @@ class Rig:
         self.dir = testcase.watch(testcase.scratch())
         self.dir.chmod(0o777)
         self.database = f"host={self.dir}/state/run port=5432 user=payonce dbname=payonce"
-        self.env = {"PATH": os.environ["PATH"], "HOME": str(self.dir), "LANG": "C.UTF-8",
-                    "FAL_KEY": "not-a:key", "GROQ_API_KEY": "not-a:key"}
+        self.env = processes.SANITIZER_OPTIONS | {
+            "PATH": os.environ["PATH"], "HOME": str(self.dir), "LANG": "C.UTF-8",
+            "FAL_KEY": "not-a:key", "GROQ_API_KEY": "not-a:key"}
         if self.is_prepared:
             self.env |= testcase.prepared_postgres()
         local = f'base = "{self.base}" key_hosts = {{"{host}"}} hosts = {{"{host}"}}'

@@ -87,3 +87,7 @@ TESTS += tests/gateway/t_ended.py
 EXTRA_DIST += tests/gateway/t_ended.py
 CI_TESTS += tests/gateway/t_recovered.py
 EXTRA_DIST += tests/gateway/t_recovered.py
+if SANITIZER
+CI_TESTS += tests/gateway/t_sanitizer_reports.py
+endif
+EXTRA_DIST += tests/gateway/t_sanitizer_reports.py

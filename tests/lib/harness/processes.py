@@ -15,9 +15,8 @@ import time
 
 # PostgreSQL refuses to run as root.
 USER = pwd.getpwnam("nobody") if os.getuid() == 0 else None
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8"} | {
-    name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")
-}
+SANITIZER_OPTIONS = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
+ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8"} | SANITIZER_OPTIONS
 Process = collections.namedtuple("Process", "pid session started state title")
 
 # The parent-death signal is sent when the parent thread ends, so one thread starts all programs.
