@@ -174,6 +174,14 @@ def parked_second_sample(way="samples"):
     return history.call(state="unknown").row(status="OUTCOME_UNKNOWN").fault(10, 11, "kill-worker", senders=[101])
 
 
+def parked_after_purge(is_purged=True):
+    """An old order is placed anew.  A failover loses that task, and its retry is parked as task 2."""
+    history = Forged().order(1, is_old=True).call(1, 3).charge(2)
+    if is_purged:
+        history.gone(5)
+    return history.call(10, 21, state="unknown").failover().row(2, status="OUTCOME_UNKNOWN")
+
+
 def abandoned(sent, key=None, way="plain"):
     return Forged().order(way=way, key=key).call(10, 11, state="left").charge(sent).row()
 
@@ -495,6 +503,11 @@ CASES = [
     ("needless-parking", parked(False).fault(9, 10, "crash-database").fault(11, 13, "pause-worker", deaths=[2])),
     ("needless-parking", parked(False).fault(6, 7, "crash-database").fault(11, 13, "pause-worker", deaths=[1])),
     ("needless-parking", parked(True).failover()),
+    ("", parked_after_purge().fault(13, 18, "kill-host", "north", senders=[50])),
+    ("needless-parking", parked_after_purge()),
+    ("needless-parking", parked_after_purge(False).fault(13, 18, "kill-host", "north", senders=[50])),
+    ("needless-parking",
+     parked_after_purge().charge(task=3, content="new").fault(13, 18, "kill-host", "north", senders=[50])),
     ("", parked(False).failover("tag1").fault(15, 18, "kill-supervisor", "north")),
     ("needless-parking", parked(False).failover("tag1").fault(17, 18, "kill-supervisor", "north")),
     ("needless-parking", bought().call(10, 11, state="unknown")),

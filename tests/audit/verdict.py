@@ -560,11 +560,15 @@ def needless_parking(books):
 
 
 def is_billed(books, row):
-    """Samples share a tag, so one that another task bought and delivered does not count."""
+    """Samples share a tag, so one that another task bought and delivered does not count.
+
+    Neither does the charge of a task that was deleted before the order was placed anew.
+    """
     tag = books.tag_of(row)
     delivered = {answer["content"] for answer in books.of("answer", tag)
                  if books.orders[tag]["way"] == "samples"}
-    return any(charge["task"] == row["id"] or charge["content"] not in delivered
+    deleted = {gone["task"] for gone in books.of("gone", tag) if gone["began"] < row["created"]}
+    return any(charge["task"] == row["id"] or charge["content"] not in delivered and charge["task"] not in deleted
                for charge in books.of("charge", tag))
 
 
