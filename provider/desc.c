@@ -16,6 +16,7 @@
 
 #define DESC_MAGIC	"PD2"
 #define DESC_ITEMS_MAX	512u
+#define DESC_ITEMS_STEP	32u
 #define DESC_VALUES_MAX	1024u
 #define DESC_LINE_MAX	100000000u
 
@@ -72,7 +73,7 @@ desc_set(struct desc *d, const char *key, const char *const *values,
     size_t nvalues, const char *file, int line)
 {
 	struct desc_item item = { 0 };
-	struct desc_item *items = NULL;
+	struct desc_item *items = d->items;
 	struct desc_item *old = (struct desc_item *)desc_find(d, key);
 	int rc = 0;
 
@@ -85,7 +86,9 @@ desc_set(struct desc *d, const char *key, const char *const *values,
 		*old = item;
 		return 0;
 	}
-	items = mem_grow(d->items, d->count + 1, sizeof(*items));
+	if (d->count % DESC_ITEMS_STEP == 0)
+		items = mem_grow(items, d->count + DESC_ITEMS_STEP,
+		    sizeof(*items));
 	if (items == NULL) {
 		item_done(&item);
 		return PO_ENOMEM;

@@ -28,6 +28,7 @@
 #define SECTION_KEYS_MAX	48
 #define PROBLEMS_MAX	(256u << 10)
 #define NAME_MAX_LEN	60
+#define LINES_STEP	64
 
 #define NO_SUCH	"no such option '"	/* libconfuse's words */
 #define TWICE	"found duplicate title '"
@@ -343,7 +344,7 @@ section_make(const char *path, size_t len)
 	if (len > 0)
 		*section_add_opt(&sections[0]) = (cfg_opt_t){
 			.name = s->path, .type = CFGT_SEC,
-			.flags = CFGF_NONE, .subopts = s->opts,
+			.flags = CFGF_NODEFAULT, .subopts = s->opts,
 			.validcb = on_value
 		};
 	return s;
@@ -508,9 +509,11 @@ list_is_new(const struct parse_line *l, cfg_opt_t *opt)
 static int
 on_first_value(cfg_t *cfg, cfg_opt_t *opt)
 {
-	struct parse_line *lines = NULL, *l = NULL;
+	struct parse_line *lines = parsing->lines, *l = NULL;
 
-	lines = mem_grow(parsing->lines, parsing->nlines + 1, sizeof(*lines));
+	if (parsing->nlines % LINES_STEP == 0)
+		lines = mem_grow(lines, parsing->nlines + LINES_STEP,
+		    sizeof(*lines));
 	if (lines == NULL) {
 		parsing->problems->rc = PO_ENOMEM;
 		return -1;
