@@ -9,7 +9,8 @@
  *
  * Callers in lock-step could all meet a short timeout at once.  So a second
  * file has the greatest age at which a spare was seen open.  Only the holder of
- * its lock goes beyond that age, so a short timeout parks at most one request.
+ * its lock goes beyond that age, so a short timeout parks at most one request,
+ * unless a worker stalls between taking its spare and sending on it.
  */
 #include "common/transfer/spare_limit.h"
 
