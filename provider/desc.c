@@ -28,7 +28,6 @@ struct reader {
 };
 
 static uint32_t	hash_key(const char *);
-static void	item_done(struct desc_item *);
 static int	item_fill(struct desc_item *, const char *,
 		    const char *const *, size_t, const char *, int);
 static int	put_text(struct buf *, const char *);
@@ -61,7 +60,7 @@ desc_free(struct desc **dp)
 	if (d == NULL)
 		return;
 	for (i = 0; i < d->count; i++)
-		item_done(&d->items[i]);
+		mem_free(d->items[i].values);
 	mem_free(d->items);
 	mem_free(d->name);
 	mem_free(d);
@@ -77,12 +76,10 @@ desc_set(struct desc *d, const char *key, const char *const *values,
 	struct desc_item *old = (struct desc_item *)desc_find(d, key);
 	int rc = 0;
 
-	if ((rc = item_fill(&item, key, values, nvalues, file, line)) < 0) {
-		item_done(&item);
+	if ((rc = item_fill(&item, key, values, nvalues, file, line)) < 0)
 		return rc;
-	}
 	if (old != NULL) {
-		item_done(old);
+		mem_free(old->values);
 		*old = item;
 		return 0;
 	}
@@ -90,7 +87,7 @@ desc_set(struct desc *d, const char *key, const char *const *values,
 		items = mem_grow(items, d->count + DESC_ITEMS_STEP,
 		    sizeof(*items));
 	if (items == NULL) {
-		item_done(&item);
+		mem_free(item.values);
 		return PO_ENOMEM;
 	}
 	d->items = items;
@@ -105,7 +102,7 @@ desc_unset(struct desc *d, const char *key)
 
 	if (item == NULL)
 		return;
-	item_done(item);
+	mem_free(item->values);
 	d->count--;
 	memmove(item, item + 1, (size_t)(d->items + d->count - item) *
 	    sizeof(*item));
@@ -201,35 +198,37 @@ hash_key(const char *key)
 	return hash;
 }
 
-static void
-item_done(struct desc_item *item)
+static char *
+append_text(char **at, const char *text)
 {
-	size_t i = 0;
+	char *start = *at;
 
-	for (i = 0; i < item->nvalues; i++)
-		mem_free(item->values[i]);
-	mem_free(item->values);
-	mem_free(item->key);
-	mem_free(item->file);
+	*at = stpcpy(start, text) + 1;
+	return start;
 }
 
+/* The array of values and all of the item's strings are one allocation. */
 static int
 item_fill(struct desc_item *item, const char *key, const char *const *values,
     size_t nvalues, const char *file, int line)
 {
+	size_t size = (nvalues + 1) * sizeof(*values) + strlen(key) + 1, i = 0;
+	char *at = NULL;
+
+	if (file != NULL)
+		size += strlen(file) + 1;
+	for (i = 0; i < nvalues; i++)
+		size += strlen(values[i]) + 1;
+	if ((item->values = mem_alloc(size)) == NULL)
+		return PO_ENOMEM;
+	at = (char *)(item->values + nvalues + 1);
+	item->key = append_text(&at, key);
+	item->file = file != NULL ? append_text(&at, file) : NULL;
+	for (i = 0; i < nvalues; i++)
+		item->values[i] = append_text(&at, values[i]);
+	item->nvalues = nvalues;
 	item->line = line;
 	item->hash = hash_key(key);
-	if ((item->key = mem_strdup(key)) == NULL)
-		return PO_ENOMEM;
-	if (file != NULL && (item->file = mem_strdup(file)) == NULL)
-		return PO_ENOMEM;
-	if ((item->values = mem_array(nvalues + 1,
-	    sizeof(*item->values))) == NULL)
-		return PO_ENOMEM;
-	for (; item->nvalues < nvalues; item->nvalues++)
-		if ((item->values[item->nvalues] =
-		    mem_strdup(values[item->nvalues])) == NULL)
-			return PO_ENOMEM;
 	return 0;
 }
 

@@ -40,7 +40,7 @@
 #define LAST_KEY	"<end-of-file>"
 #define LAST_LINE	"\n" LAST_KEY " = yes\n"
 
-/* An options array that libconfuse copies in cfg_init(). */
+/* An options array that libconfuse copies for each section. */
 struct section {
 	char		 path[32];
 	cfg_opt_t	 opts[SECTION_KEYS_MAX + 1];
@@ -144,12 +144,12 @@ static cfg_opt_t main_keys[] = {
 	SECTIONS("client", client_keys),
 	SECTIONS("webhook", webhook_keys),
 	SECTIONS("budget", budget_keys),
-	SECTIONS("provider", sections[0].opts),
+	SECTIONS("provider", NULL),
 	KEY_ONE(LAST_KEY), KEYS_END
 };
 
 static cfg_opt_t provider_file_keys[] = {
-	SECTIONS("provider", sections[0].opts),
+	SECTIONS("provider", NULL),
 	KEY_ONE(LAST_KEY), KEYS_END
 };
 
@@ -158,6 +158,7 @@ parse_file(const char *path, bool is_main, struct problems *problems,
     struct parse *ret)
 {
 	struct parse p = { .problems = problems };
+	cfg_opt_t *provider = NULL;
 	char *text = NULL;
 	FILE *fp = open_text(path, problems, &text);
 	int rc = 0;
@@ -171,6 +172,7 @@ parse_file(const char *path, bool is_main, struct problems *problems,
 	p.cfg = cfg_init(is_main ? main_keys : provider_file_keys, CFGF_NONE);
 	/* cfg_free() frees the name */
 	if (p.path == NULL || p.cfg == NULL ||
+	    (provider = cfg_getopt(p.cfg, "provider")) == NULL ||
 	    (p.cfg->filename = strdup(path)) == NULL) {
 		problems->rc = PO_ENOMEM;
 		(void)fclose(fp);	/* only read */
@@ -181,7 +183,14 @@ parse_file(const char *path, bool is_main, struct problems *problems,
 	(void)cfg_set_error_function(p.cfg, on_error);	/* the old one */
 	parsing = &p;
 	errno = 0;
+	/*
+	 * The provider's schema is large, and each section gets a copy anyway.
+	 * It is attached only here, so cfg_init() does not copy it once more
+	 * and cfg_free() does not free it.
+	 */
+	provider->subopts = sections[0].opts;
 	rc = cfg_parse_fp(p.cfg, fp);
+	provider->subopts = NULL;
 	/*
 	 * Out of memory, libconfuse blames the file, or says nothing at all:
 	 * errno knows better.
