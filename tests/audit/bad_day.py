@@ -124,14 +124,13 @@ def call(site: Site, line: Line, sdk: Any, tag: str) -> None:
         site.history.add("error", tag=tag, detail=repr(error)[:300])
 
 
-def order(site: Site) -> None:
+def order(site: Site, sdks: dict[Line, Any]) -> None:
     if site.way == "sql":
         for line in site.lines:
             site.db.execute("".join(
                 f"SELECT payonce.enqueue('{line.kind.name}', {postgres.literal(line.request(tag))});"
                 for tag in line.tags))
         return
-    sdks = {line: sdk_of(site, line) for line in site.lines + site.direct}
     with concurrent.futures.ThreadPoolExecutor(site.calls // 2) as callers:
         began = time.monotonic()
         for n in range(site.calls):
@@ -150,11 +149,20 @@ def leftovers(site: Site) -> list[dict[str, Any]]:
     return rows
 
 
+def has_used_budget(site: Site) -> bool:
+    bill = PRICE * sum(charge["host"] == "capped" for charge in site.history.of("charge"))
+    return bool(bill > site.budget / 8)
+
+
 def live(site: Site) -> float:
     """Returns when the outage ended."""
+    # The SDKs import most of their modules here, which takes seconds on a busy machine.
+    sdks = {line: sdk_of(site, line) for line in site.lines + site.direct if line.way != "sql"}
     with concurrent.futures.ThreadPoolExecutor() as background:
-        orders = background.submit(order, site)
+        orders = background.submit(order, site, sdks)
         time.sleep(OUTAGE_AT)
+        # The calls that the outage parks may reserve all the rest of the budget.
+        processes.poll(lambda: has_used_budget(site), DEADLINE)
         site.weather.is_out = True
         time.sleep(OUTAGE_SECONDS)
         site.weather.is_out = False
@@ -194,7 +202,7 @@ def judge(site: Site, ended: float, is_timed: bool) -> Iterator[str]:
             if len(charges[tag]) > 1 + dropped[tag] * site.is_decided:
                 yield f"{name}: {tag} was billed {len(charges[tag])} times"
         if line.kind.name == "capped":
-            if not site.budget / 8 < len(bill) * PRICE <= site.budget:
+            if not has_used_budget(site) or len(bill) * PRICE > site.budget:
                 yield f"{name}: a limit of {site.budget:.4f}, a bill of {len(bill) * PRICE:.4f}"
             continue
         if not refusals[502]:
