@@ -5,9 +5,9 @@ import json
 import pathlib
 import re
 import sys
+import time
 
 import scripted as h
-from harness import processes
 from harness.sandbox import SANDBOX
 
 # For recordings that name no provider file: the first match of host and path.
@@ -143,11 +143,18 @@ def main():
         tasks.append((c["kind"], c["model"], given, script))
     by_task = dict(zip(h.enqueue(tasks), cases, strict=True))
 
-    def is_settled():
+    def unsettled():
         rows = h.rows("id, status, attempt, submit_started_at")
-        return all(observe(case, rows[task]) for task, case in by_task.items())
+        return sum(not observe(case, rows[task]) for task, case in by_task.items())
 
-    processes.poll(is_settled, 120, 0.1)  # The report names the tasks that are late.
+    # Waits for as long as there is progress.  The report names the tasks that are stuck.
+    fewest = len(by_task) + 1
+    while left := unsettled():
+        if left < fewest:
+            fewest, deadline = left, time.monotonic() + 120
+        elif time.monotonic() > deadline:
+            break
+        time.sleep(1)
     rows, wrong = h.rows(), set()
     for task, case in by_task.items():
         if text := fault(case, rows[task]):
