@@ -22,7 +22,7 @@ COMMANDS = "metrics", "status", "doctor", "budget", "cost --month this"
 class Service:
     """Its host has stored its kinds and budgets and has stopped, so only the caller uses the database."""
 
-    def __init__(self, build, *history, budgets=BUDGETS):
+    def __init__(self, build, *history, budgets=BUDGETS, end="day"):
         self.site = installation.Installation(build)
         self.db = self.site.db
         try:
@@ -37,7 +37,7 @@ class Service:
             self.password = self.host.payonce("console", "--add", "ann")[1].split("again: ")[1].split()[0]
             self.db.execute("GRANT payonce_reader TO service")
             self.db.execute((HERE.parent / "lib/claim.sql").read_text() + (HERE / "history.sql").read_text())
-            self.db.execute("CALL add_history(%s, %s, %s, %s)", *history)
+            self.db.execute("CALL add_history(%s, %s, %s, %s, %s)", *history, end)
             self.db.execute("VACUUM ANALYZE")
         except BaseException:
             self.close()

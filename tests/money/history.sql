@@ -2,13 +2,17 @@
 --
 -- Each day has p_tasks paid tasks, two kinds of which each customer buys in turn.  One in
 -- 200 was bought again after a lost response, and each customer has had an alert in each
--- month.  p_runs of each day's tasks belong to runs with a limit of their own.
-CREATE PROCEDURE public.add_history(p_days int, p_customers int, p_tasks int, p_runs int)
+-- month.  p_runs of each day's tasks belong to runs with a limit of their own.  With p_end = 'month'
+-- the history ends on the first day of this month instead of today.
+CREATE PROCEDURE public.add_history(p_days int, p_customers int, p_tasks int, p_runs int,
+    p_end text)
 LANGUAGE plpgsql SET session_replication_role = replica SET timezone = UTC AS $$
+DECLARE
+	v_last	timestamptz := payonce.period_start(p_end) + localtime;
 BEGIN
 	INSERT INTO payonce.job (id, dedupe_key, created_at) OVERRIDING SYSTEM VALUE
 	SELECT 1000000 + d * p_runs + r, format('payonce-run ann past-%s-%s', d, r),
-	    now() - d * interval '1 day'
+	    v_last - d * interval '1 day'
 	  FROM generate_series(p_days - 1, 0, -1) d, generate_series(0, p_runs - 1) r;
 	INSERT INTO payonce.run_attempt (job_id, attempt, began_at)
 	SELECT r.job_id, r.name, r.created_at FROM payonce.run r;
@@ -26,7 +30,7 @@ BEGIN
 		'{gpt-image-1,black-forest-labs/flux-schnell}'::text[])) k(kinds, providers, models),
 	       generate_series(0, p_days * p_tasks - 1) n,
 	       LATERAL (SELECT p_days - 1 - n / p_tasks, 1 + n / p_customers % 2) x(d, i),
-	       LATERAL (SELECT now() - d * interval '1 day') y(at);
+	       LATERAL (SELECT v_last - d * interval '1 day') y(at);
 	INSERT INTO payonce.past_attempt (task_id, attempt, status, provider, model,
 	    submit_started_at, superseded_at, cost_estimated, currency, action, superseded_by)
 	SELECT t.id, 0, 'OUTCOME_UNKNOWN', t.provider, t.model, t.created_at, t.created_at, 0.04,

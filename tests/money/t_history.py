@@ -20,8 +20,8 @@ def setUpModule():
     young, old = start(36), start(360)
 
 
-def start(days):
-    service = aged.Service(".", days, CUSTOMERS, TASKS, RUNS, budgets=BUDGETS)
+def start(days, end="day"):
+    service = aged.Service(".", days, CUSTOMERS, TASKS, RUNS, budgets=BUDGETS, end=end)
     unittest.addModuleCleanup(service.close)
     service.db.execute("ALTER SYSTEM SET autovacuum = off")
     service.db.execute("SELECT pg_reload_conf()")
@@ -47,31 +47,35 @@ def heartbeat(service):
 
 
 class Reads(testcase.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.young, cls.old = young, old
+
     def assert_flat(self, work, allowance=0):
         """The allowance is for other tables than spend_day."""
-        few, many = count(young, work), count(old, work)
+        few, many = count(self.young, work), count(self.old, work)
         self.assertTrue(few)
         self.assertLessEqual(many.get("spend_day", 0), 1.5 * few.get("spend_day", 0), (few, many))
         self.assertLessEqual(sum(many.values()), 1.5 * sum(few.values()) + allowance, (few, many))
 
     def test_a_purchase(self):
-        self.assert_flat(lambda service: service.buy(cost=0.04))
+        """Every lost attempt is in the period of the budget "total", which reads it and its task."""
+        self.assert_flat(lambda service: service.buy(cost=0.04), 2 * (360 - 36) * TASKS / 200)
 
     def test_an_idle_host(self):
-        heartbeat(young)
-        heartbeat(old)
+        heartbeat(self.young)
+        heartbeat(self.old)
         self.assert_flat(heartbeat)
         self.assert_flat(lambda service: service.db.rows("SELECT * FROM payonce.tick('test', '{image}', true)"))
 
-    def test_a_heartbeat_rewrites_only_the_sum_that_has_changed(self):
-        heartbeat(old)
-        old.buy(cost=0.04)
-        self.assertEqual(count(old, heartbeat, "n_tup_del + n_tup_upd")["spend_day"], 2)
-
     def test_one_customers_budget(self):
-        self.assert_flat(lambda service: service.db.execute(aged.LEFT))
-        plan = json.loads(old.db.execute(f"EXPLAIN (FORMAT JSON) {aged.LEFT}"))[0]["Plan"]
-        self.assertLess(plan["Total Cost"], float(old.db.execute("SHOW jit_above_cost")) / 20)
+        """It reads so few rows that dead index entries, and those that the planner reads, would outnumber them."""
+        for service in self.young, self.old:
+            service.db.execute("VACUUM (INDEX_CLEANUP ON) payonce.spend_day")
+            service.db.execute(f"PREPARE remaining AS {aged.LEFT}; EXECUTE remaining")
+        self.assert_flat(lambda service: service.db.execute("EXECUTE remaining"))
+        plan = json.loads(self.old.db.execute(f"EXPLAIN (FORMAT JSON) {aged.LEFT}"))[0]["Plan"]
+        self.assertLess(plan["Total Cost"], float(self.old.db.execute("SHOW jit_above_cost")) / 20)
 
     def test_reports(self):
         """They show the limits of all runs and the total of all lost attempts, so they may read those."""
@@ -86,7 +90,20 @@ class Reads(testcase.TestCase):
         self.assert_flat(money, 15 * shown)
 
 
+class ReadsOnTheFirstOfAMonth(Reads):
+    """PostgreSQL chooses other plans then, and the month's own rows are too few to hide any others."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.young, cls.old = start(36, "month"), start(360, "month")
+
+
 class Sums(testcase.TestCase):
+    def test_a_heartbeat_rewrites_only_the_sum_that_has_changed(self):
+        heartbeat(old)
+        old.buy(cost=0.04)
+        self.assertEqual(count(old, heartbeat, "n_tup_del + n_tup_upd")["spend_day"], 2)
+
     def test_the_short_cuts_agree_with_the_attempts(self):
         run = 1000000 + 5 * RUNS
         for end, members in [(None, {}), ("park", {}), ("fail", {}), ("done", {"cost": 0.07}), ("result", {"cost": 0.11})]:

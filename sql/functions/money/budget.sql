@@ -86,12 +86,14 @@ END $$;
 -- The budgets whose scope has such a task.  The planner inlines this function.
 CREATE OR REPLACE FUNCTION payonce.budgets_matching(t payonce.generation_task)
 RETURNS SETOF payonce.budget LANGUAGE sql STABLE AS $$
-	SELECT b.* FROM payonce.budget b
-	 -- The index budget_owner skips the limits of other runs and customers.
-	 WHERE coalesce(b.job_id, 0) = ANY (ARRAY[0, t.job_id])
-	   AND coalesce(b.customer, '*') = ANY (ARRAY['*', t.customer])
-	   AND ((b.job_id IS NULL OR b.job_id = t.job_id)
-	   AND (b.customer IS NULL OR t.customer IS NOT NULL)) IS TRUE
+	SELECT b.* FROM (VALUES ('*'), (nullif(t.customer, '*'))) c(customer), LATERAL (
+		-- The index budget_owner skips the limits of other runs and customers.
+		-- The planner might not use its second column for a list of values.
+		SELECT * FROM payonce.budget o
+		 WHERE coalesce(o.job_id, 0) = ANY (ARRAY[0, t.job_id])
+		   AND coalesce(o.customer, '*') = c.customer OFFSET 0) b
+	 WHERE (b.job_id IS NULL OR b.job_id = t.job_id)
+	   AND (b.customer IS NULL OR t.customer IS NOT NULL)
 	   AND (b.kind IS NULL OR b.kind = t.kind)
 	   AND (b.provider IS NULL OR b.provider = t.provider)
 	   -- A guest's budget may count all spending, but limits only that guest.
