@@ -91,10 +91,11 @@ start_run(const struct cli *cli, const struct instance *o, const char *env_file)
 }
 
 static int
-refuse_name(const struct cli *cli, const struct models *all, const char *name)
+refuse_name(const struct cli *cli, struct models *all, const char *name)
 {
 	const char	*near[NEAREST_MAX];
-	const size_t	 count = models_nearest(all, name, near);
+	const size_t	 count = models_list(all) ?
+			    models_nearest(all, name, near) : 0;
 	char		 list[NEAREST_MAX * (MODEL_NAME_MAX + 2) + 32] = "";
 
 	for (size_t i = 0; i < count; i++)

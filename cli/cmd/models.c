@@ -229,7 +229,7 @@ models_print(struct cli *cli, const struct conf *conf, const char *text,
 	table_column(t, "PRICE", 0);
 	if (!cli->is_tty)
 		table_column(t, "KEY", 0);
-	if (!models_read(&all, conf))
+	if (!models_read(&all, conf) || !models_list(&all))
 		cli_fail(cli, NULL, "out of memory");
 	else if (put_rows(cli, &all, text, has_ended, t, &hidden) == 0 &&
 	    text != NULL)
