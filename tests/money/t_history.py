@@ -81,8 +81,11 @@ class Reads(testcase.TestCase):
         """They show the limits of all runs and the total of all lost attempts, so they may read those."""
         def money(service):
             with service.console() as get:
-                self.assertIn("customer7", get("/money"))
+                self.assertIn("month:customer7", get("/money"))
 
+        # The page lists only the 100 budgets that are most used.
+        for service in self.young, self.old:
+            service.buy(cost=0.5)
         shown = (360 - 36) * (RUNS + TASKS / 200)
         for line in aged.COMMANDS:
             with self.subTest(line):
