@@ -57,25 +57,18 @@ SELECT b.name, b.customer, u.spent, u.reserved
  WHERE CASE WHEN b.job_id IS NOT NULL THEN b.by_host NOT IN ('payonce run', 'payonce batch')
 	WHEN b.by_host = '' THEN b.per = 'ever' ELSE b.customer IS DISTINCT FROM '*' END
 UNION ALL
--- Each sum looks up its customer's limits.  With an outer join the planner may expect one
--- limit, and then read the whole month again for each.
-SELECT u.name, u.customer, sum(u.spent), sum(u.reserved)
-  FROM (SELECT b.name, b.customer, b.job_id, b.by_host, b.per, 0 AS spent, 0 AS reserved
-	  FROM payonce.budget b
-	UNION ALL
-	SELECT b.name, s.customer, b.job_id, b.by_host, b.per, s.spent, s.reserved
-	  FROM (SELECT p.customer, p.kind, p.provider, p.currency,
-		    p.day >= (SELECT payonce.period_start('day')) AS is_today,
-		    sum(p.spent + p.at_risk - p.reserved) AS spent, sum(p.reserved) AS reserved
-		  FROM payonce.spend_part p
-		 WHERE p.customer IS NOT NULL AND p.day >= payonce.period_start('month')
-		 GROUP BY 1, 2, 3, 4, 5) s,
-	       LATERAL (SELECT * FROM payonce.budget o WHERE o.customer = s.customer OFFSET 0) b
-	 WHERE (b.per = 'month' OR s.is_today) AND coalesce(s.currency, 'USD') = b.currency
-	   AND (b.kind IS NULL OR s.kind = b.kind)
-	   AND (b.provider IS NULL OR s.provider = b.provider)) u
- WHERE u.job_id IS NULL AND u.by_host = '' AND u.per <> 'ever'
- GROUP BY u.name, u.customer
+SELECT b.name, b.customer, coalesce(sum(s.spent + s.at_risk - s.reserved), 0),
+    coalesce(sum(s.reserved), 0)
+  FROM payonce.budget b
+  LEFT JOIN payonce.spend_part s ON s.customer = b.customer
+   AND s.day >= payonce.period_start('month')
+   AND (b.per = 'month' OR s.day >= (SELECT payonce.period_start('day')))
+   AND coalesce(s.currency, 'USD') = b.currency
+   AND (b.kind IS NULL OR s.kind = b.kind) AND (b.provider IS NULL OR s.provider = b.provider)
+ -- Without CASE the planner takes these conditions to be independent.  Among many limits of
+ -- runs it then expects one row, and may read the whole month again for each customer.
+ WHERE CASE WHEN b.job_id IS NULL THEN b.by_host = '' AND b.per <> 'ever' END
+ GROUP BY b.name, b.customer
 UNION ALL
 SELECT b.name, NULL::text, coalesce(sum(s.spent), 0), coalesce(sum(s.reserved), 0)
   FROM payonce.budget b LEFT JOIN (
