@@ -121,6 +121,11 @@ conf_free(struct conf **cp)
 
 	if (c == NULL)
 		return;
+	if (c->extra_refs > 0) {
+		c->extra_refs--;
+		*cp = NULL;
+		return;
+	}
 	for (i = 0; i < c->nkinds; i++) {
 		k = &c->kinds[i];
 		mem_free(k->name);

@@ -133,6 +133,7 @@ struct conf_retain {
 #define CONF_PRICES_MAX	(768 << 10)	/* fits a worker's SETUP */
 
 struct conf {
+	size_t			 extra_refs;	/* conf_free() drops one */
 	char			*prices_path;
 	char			*prices;	/* its text, or NULL */
 	char			*path;
