@@ -7,9 +7,13 @@ const [profile, address] = process.argv.slice(2);
 const { origin, username, password } = new URL(address);
 const page = await open("chromium", profile);
 
-function rows() {
+function checkErrors() {
 	const errors = page.complaints.filter((text) => !text.includes("favicon"));
 	assert.deepEqual(errors, [], errors.join("; "));
+}
+
+function rows() {
+	checkErrors();
 	return page.ask(`[...document.querySelectorAll("tbody tr")].map(
 	    (row) => [...row.cells].map((cell) => cell.innerText))`);
 }
@@ -56,5 +60,5 @@ assert.deepEqual(await search('"><i>'), []);
 await page.click("nav a[href='/find']");
 assert.match((await search("a pear")).join("\n"), /^.*tag201 a pear$/);
 await check("find");
-assert.deepEqual(page.complaints.filter((text) => !text.includes("favicon")), []);
+checkErrors();
 await page.close();
