@@ -1,13 +1,11 @@
 """A host of 0.7.0, which cannot fetch attachments, sends one that was stored in parts."""
 
 import base64
-import pathlib
 import random
-import subprocess
 import unittest
 
+from harness.testcase import build_release
 from harness.vendor_batch_case import Case, open_site
-from harness.vendor_batch_rig import SOURCES
 
 
 def setUpModule():
@@ -17,18 +15,9 @@ def setUpModule():
 
 class OldHost(Case):
     def test_it_sends_the_whole_file(self):
-        built = subprocess.run(
-            [SOURCES / "tests/upgrade/build-release", "f8e59107"],
-            stdout=subprocess.PIPE,
-            text=True,
-            check=False,
-            timeout=1200,
-        )
-        if built.returncode == 77:
-            self.skipTest("that release is not in the history")
-        built.check_returncode()
+        build = build_release("f8e59107")
         site.host.kill()
-        site.start_release(pathlib.Path(built.stdout.strip()))
+        site.start_release(build)
         document = b"%PDF-1.7\n" + random.Random(1).randbytes(3 << 20)
         (site.work / "long.pdf").write_bytes(document)
         (site.work / "rows.csv").write_text("text,file\nrow:long,@long.pdf\n")

@@ -76,7 +76,8 @@ def ask(out, data, *more, kind="chat", status=0):
 
 @logs_on_failure()
 def setUpModule():
-    global rig
+    global rig, OLD
+    OLD = testcase.build_release("ba82f125") / "payonce"
     batch_rig.Rig.is_prepared = False
     rig = TextRig("kind held { provider = openai_chat model = 'gpt-4o' }")
     rig.vendor.RequestHandlerClass, rig.program = Strict, OLD
@@ -214,5 +215,4 @@ class Defaults(TestCase):
 
 if __name__ == "__main__":
     testcase.need_programs("xlsx2csv")
-    OLD = testcase.build_release("ba82f125") / "payonce"
     unittest.main()

@@ -72,7 +72,9 @@ def media(out, rows=MEDIA):
 
 @logs_on_failure()
 def setUpModule():
-    global rig
+    global rig, OLD_0_4, OLD_0_5
+    OLD_0_4 = testcase.build_release("ba82f125") / "payonce"
+    OLD_0_5 = testcase.build_release("bb18dbcb") / "payonce"
     batch_rig.Rig.is_prepared = False
     rig = TextRig()
     rig.vendor.RequestHandlerClass = MediaHandler
@@ -152,6 +154,4 @@ class Upgrade(TestCase):
 
 if __name__ == "__main__":
     testcase.need_programs("xlsx2csv")
-    OLD_0_4 = testcase.build_release("ba82f125") / "payonce"
-    OLD_0_5 = testcase.build_release("bb18dbcb") / "payonce"
     unittest.main()

@@ -1,12 +1,10 @@
 """A host of 0.4.0, which knows no vendor batches, shares the database with a current one."""
 
-import pathlib
-import subprocess
 import unittest
 
 from harness import processes
+from harness.testcase import build_release
 from harness.vendor_batch_case import Case, open_site
-from harness.vendor_batch_rig import SOURCES
 
 
 def setUpModule():
@@ -16,14 +14,10 @@ def setUpModule():
 
 class OldHost(Case):
     def test_it_leaves_vendor_batches_alone(self):
-        built = subprocess.run(
-            [SOURCES / "tests/upgrade/build-release", "ba82f125"], stdout=subprocess.PIPE, text=True, check=False
-        )
-        if built.returncode == 77:
-            return print("SKIP: that release cannot be built")
+        build = build_release("ba82f125")
         self.send()
         site.host.kill()
-        old = site.start_release(pathlib.Path(built.stdout.strip()))
+        old = site.start_release(build)
         self.rows.append(f"{self.name}-late")
         self.batch("--no-wait")
         processes.wait(
@@ -49,7 +43,6 @@ class OldHost(Case):
         self.finish()
         old.payonce("drain", "--retire")
         old.supervisor.wait()
-        return None
 
 
 if __name__ == "__main__":

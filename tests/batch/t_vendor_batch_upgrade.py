@@ -1,6 +1,6 @@
 """What an earlier release has sent at half price is collected after the upgrade of its database."""
 
-import sys
+import unittest
 
 from harness import processes, testcase
 from harness.vendor_batch_rig import PNG, SOURCES, Site
@@ -55,6 +55,13 @@ def check_upgrade(release):
         site.close(keep=False)
 
 
+class Upgrade(testcase.TestCase):
+    def test_from_0_5(self):
+        check_upgrade("bb18dbcb")
+
+    def test_from_0_6(self):
+        check_upgrade("a806b6b2")
+
+
 if __name__ == "__main__":
-    for commit in sys.argv[1:] or ["bb18dbcb", "a806b6b2"]:
-        check_upgrade(commit)
+    unittest.main()

@@ -1,15 +1,13 @@
 """A run's request reaches each vendor as its program wrote it, and what release 0.8 has recorded still replays."""
 
 import json
-import pathlib
 import re
-import subprocess
 import threading
 import unittest
 
 from harness import processes, run_rig
 from harness.account import copy_programs
-from harness.testcase import TestCase
+from harness.testcase import TestCase, build_release
 from mocks.server import Scripted
 
 # It posts each [URL, headers, body] of its argument, and prints the responses.
@@ -164,9 +162,7 @@ class Unchanged(TestCase):
                 [f"{host.url}/speak?key=a", {"X-Voice": "ann"}, json.dumps({"url": signed})],
             ]
 
-        build = pathlib.Path(
-            subprocess.check_output([run_rig.TEST_DIR.parent / "upgrade/build-release", "acbd1b4a"], text=True).strip()
-        )
+        build = build_release("acbd1b4a")
         point_to_loopback(copy_programs(site.top / "old", build, build.parent))
         more = "--protect", host.url, "--ignore-signatures"
         first, err = self.post(requests(1), *more, programs="old", PAYONCE_PG_BIN=None)

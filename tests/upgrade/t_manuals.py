@@ -11,14 +11,12 @@ in their effects must be listed in manuals/effects.py, and named in doc/UPGRADIN
 
 import contextlib
 import os
-import pathlib
-import subprocess
 import sys
 import time
 import traceback
 import unittest
 
-from harness import postgres
+from harness import postgres, testcase
 from manuals import effects, media, own_keys, released, runs, service  # noqa: F401
 from manuals.examples import EXAMPLES
 from manuals.machine import Machine
@@ -93,11 +91,7 @@ def main(names):
     os.umask(0o022)
     failures, results = uncovered(), []
     print(*(f"FAIL: {failure}" for failure in failures), sep="\n")
-    build = pathlib.Path(
-        subprocess.check_output(
-            [released.TOP / "tests/upgrade/build-release", released.RELEASES[-1]], text=True
-        ).strip()
-    )
+    build = testcase.build_release(released.RELEASES[-1])
     with contextlib.closing(Machine(os.getcwd())) as new, contextlib.closing(Machine(build, build.parent)) as old:
         new.create()
         old.create()

@@ -8,8 +8,6 @@ import functools
 import os
 import pathlib
 import re
-import subprocess
-import unittest
 
 from harness import processes, testcase
 from harness.account import SOURCES, Account, copy_programs
@@ -49,13 +47,7 @@ def programs(build=".", sources=SOURCES):
 
 def released_path(commit):
     """A PATH with the programs of that release."""
-    built = subprocess.run(
-        [SOURCES / "tests/upgrade/build-release", commit], stdout=subprocess.PIPE, text=True, check=False
-    )
-    if built.returncode == 77:
-        raise unittest.SkipTest("that release is not in the history")
-    built.check_returncode()
-    build = pathlib.Path(built.stdout.strip())
+    build = testcase.build_release(commit)
     return f"{programs(build, build.parent)}:/usr/bin:/bin"
 
 

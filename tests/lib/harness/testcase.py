@@ -45,12 +45,13 @@ def need_postgres():
 
 
 def build_release(commit):
-    """The build directory of an earlier release.  The script ends if there can be none."""
+    """The build directory of an earlier release.  Skips the test if git lacks that commit."""
     built = subprocess.run(
         [LIB.parent / "upgrade/build-release", commit], stdout=subprocess.PIPE, text=True, check=False
     )
-    if built.returncode != 0:
-        sys.exit(built.returncode)
+    if built.returncode == 77:
+        raise unittest.SkipTest(f"needs a git clone that has commit {commit}")
+    built.check_returncode()
     return pathlib.Path(built.stdout.strip())
 
 
