@@ -21,7 +21,7 @@ CI_TESTS += tests/gateway/t_refusals.py
 CI_TESTS += tests/gateway/t_vendors.py
 FULL_TESTS += tests/gateway/t_recorded.py
 CI_TESTS += tests/gateway/t_sdks.py
-TESTS += tests/gateway/t_choice.py
+TESTS += tests/gateway/t_choice.py tests/gateway/t_reads.py
 CI_TESTS += tests/gateway/t_timers.sh
 gateway_clients = \
 	tests/gateway/clients/accounts.mjs \
@@ -71,6 +71,7 @@ EXTRA_DIST += \
 	tests/gateway/t_large.py \
 	tests/gateway/t_launcher.py \
 	tests/gateway/t_layers.sh \
+	tests/gateway/t_reads.py \
 	tests/gateway/t_recorded.py \
 	tests/gateway/t_recovered.py \
 	tests/gateway/t_refusals.py \

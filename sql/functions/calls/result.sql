@@ -99,8 +99,10 @@ BEGIN
 		SELECT FROM payonce.run_call u WHERE (u.job_id, u.print, u.n, u.attempt) = (t.job_id,
 		    payonce.run_print_of(t.dedupe_key), payonce.run_n_of(t.dedupe_key), p_attempt)))
 	  FROM payonce.call_answers(NULL, p_client, p_task) a
-	  JOIN payonce.call c ON c.id = a.call_id
-	  JOIN payonce.generation_task t ON t.id = a.task_id
+	  -- The planner expects 1,000 rows from a function.  If the joins did not name p_task, it
+	  -- would read every task, including its input.
+	  JOIN payonce.call c ON c.id = a.call_id AND c.task_id = p_task
+	  JOIN payonce.generation_task t ON t.id = p_task
 	  LEFT JOIN payonce.call_result r ON r.task_id = t.id;
 END $$;
 

@@ -1,0 +1,1 @@
+-- Only a function changes: call_saved() reads the rows of its own task alone.
