@@ -11,6 +11,7 @@ import re
 GATEWAY = "plain", "stream", "polled", "run", "samples"
 # Seconds for news to pass between two processes on a loaded machine.
 GRACE = 2
+GATEWAY_LEASE = 3
 # No response takes nearly as long.
 STOP_SECONDS = 45
 MAX_REQUEUES = 3
@@ -603,22 +604,22 @@ def erased_answer(books):
                 yield f"the run that ended at {after['at']} erased '{answer}'"
 
 
+def may_lose_delivery(books, between):
+    """Whether a gateway or the database died in that period, or pauses let a gateway's lease expire."""
+    deaths = "kill-gateway", "kill-host", "destroy-host", "kill-supervisor"
+    faults = books.faults(*deaths, "pause-gateway", "pause-host", "database", between=between)
+    pauses = [f["at"] - f["began"] for f in faults if f["name"].startswith("pause-")]
+    return len(pauses) < len(faults) or sum(pauses) + GRACE > GATEWAY_LEASE
+
+
 @check
 def repeated_sample(books):
     """The same prompt gets a new answer, unless a fault lost the record of the last delivery."""
     for tag, order in books.orders.items():
         seen = {}
         for answer in books.of("answer", tag) * (order["way"] == "samples"):
-            if (earlier := seen.get(answer["content"])) and not books.faults(
-                "kill-gateway",
-                "pause-gateway",
-                "kill-host",
-                "pause-host",
-                "destroy-host",
-                "kill-supervisor",
-                "database",
-                between=(earlier - GRACE, answer["at"]),
-            ):
+            earlier = seen.get(answer["content"])
+            if earlier and not may_lose_delivery(books, (earlier - GRACE, answer["at"])):
                 yield f"{books.name(tag)} got the same sample at {earlier} and {answer['at']}"
             if answer["content"]:
                 seen[answer["content"]] = answer["at"]
