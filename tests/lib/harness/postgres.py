@@ -23,6 +23,8 @@ for _name, _result, *_arguments in [
     ("PQexec", _POINTER, _POINTER, _TEXT),
     ("PQresultStatus", _INT, _POINTER),
     ("PQresultErrorField", _TEXT, _POINTER, _INT),
+    ("PQntuples", _INT, _POINTER),
+    ("PQnfields", _INT, _POINTER),
     ("PQgetvalue", _TEXT, _POINTER, _INT, _INT),
     ("PQclear", None, _POINTER),
 ]:
@@ -46,13 +48,22 @@ def literal(value):
     return "'" + text.replace("'", "''") + "'"
 
 
+def _first_value(result):
+    return _pq.PQgetvalue(result, 0, 0).decode()
+
+
+def _unaligned(result):
+    rows, columns = range(_pq.PQntuples(result)), range(_pq.PQnfields(result))
+    return "\n".join("|".join(_pq.PQgetvalue(result, row, column).decode() for column in columns) for row in rows)
+
+
 class Session:
     """One connection that threads share.  It reconnects at the next statement."""
 
     def __init__(self, conninfo):
         self.conninfo, self.connection, self.lock = conninfo, None, threading.Lock()
 
-    def execute(self, statement, *values):
+    def execute(self, statement, *values, read=_first_value):
         """Replaces each %s with a literal.  Returns the first value of a query."""
         text = statement % tuple(map(literal, values)) if values else statement
         with self.lock:
@@ -64,7 +75,7 @@ class Session:
                 if _pq.PQresultStatus(result) == _COMMAND_OK:
                     return None
                 if _pq.PQresultStatus(result) == _TUPLES_OK:
-                    return _pq.PQgetvalue(result, 0, 0).decode()
+                    return read(result)
                 message = _pq.PQerrorMessage(self.connection).decode().strip()
                 state = _pq.PQresultErrorField(result, ord("C"))
                 if state and not state.startswith(b"57") and _pq.PQstatus(self.connection) == 0:
@@ -74,6 +85,10 @@ class Session:
                 raise Unavailable(message)
             finally:
                 _pq.PQclear(result)
+
+    def text(self, query):
+        """The result in the form of psql's unaligned output."""
+        return self.execute(query, read=_unaligned).strip()
 
     def rows(self, query, *values):
         return json.loads(self.execute(f"WITH q AS ({query}) SELECT coalesce(json_agg(q), '[]') FROM q", *values))

@@ -3,6 +3,7 @@
 A script calls start() first.  The paths are valid only in the process that returns from it.
 """
 
+import collections
 import http.client
 import json
 import os
@@ -10,7 +11,7 @@ import pathlib
 import re
 import subprocess
 
-from harness import processes, testcase
+from harness import postgres, processes, testcase
 from harness.processes import free_port, wait
 from mocks.server import Scripted, encode
 
@@ -19,6 +20,8 @@ CONF = SANDBOX / "payonce.conf"
 DATABASE = f"host={SANDBOX}/run port=5432 user=payonce dbname=payonce"
 JSON = {"content-type": "application/json"}
 SSE = {"content-type": "text/event-stream"}
+_session = postgres.Session(f"{DATABASE} client_encoding=UTF8")
+_recent_queries = collections.deque(maxlen=2)
 
 
 class Vendor(Scripted):
@@ -53,6 +56,11 @@ def run(*words):
 
 
 def sql(text, database=DATABASE):
+    """Runs in a new session, except that a repeated query reuses one, so that polling is cheap."""
+    if database == DATABASE and text.startswith("SELECT") and ";" not in text:
+        if text in _recent_queries:
+            return _session.text(text)
+        _recent_queries.append(text)
     return processes.sql(text, database)
 
 
