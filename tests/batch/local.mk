@@ -3,8 +3,8 @@ CI_TESTS += tests/batch/t_pace.py
 TESTS += tests/batch/t_batch.py
 CI_TESTS += tests/batch/t_text.py
 FULL_TESTS += tests/batch/t_private.py
-CI_TESTS += tests/batch/t_llama.py \
-	tests/batch/t_workbook.py tests/batch/t_schemas.py
+CI_TESTS += tests/batch/t_llama.py tests/batch/t_workbook.py
+FULL_TESTS += tests/batch/t_schemas.py
 CI_TESTS += tests/batch/t_free_steps.py
 FULL_TESTS += tests/batch/t_vendor_batch.py tests/batch/t_vendor_batch_sdks.py \
 	tests/batch/t_vendor_batch_wanted.py

@@ -10,7 +10,8 @@ countdown_programs = \
 	tests/countdown/check_countdown \
 	tests/countdown/check_leak
 EXTRA_PROGRAMS += $(countdown_programs)
-CI_TESTS += $(countdown_programs)
+CI_TESTS += tests/countdown/check_countdown
+FULL_TESTS += tests/countdown/check_leak
 tests_countdown_check_countdown_SOURCES = \
 	tests/countdown/check_countdown.c \
 	tests/countdown/countdown.c \

@@ -12,7 +12,7 @@ CI_TESTS += tests/gateway/t_large.py tests/gateway/t_launcher.py
 TESTS += tests/gateway/t_joint.py tests/gateway/t_runs.py
 TESTS += tests/gateway/t_api.py tests/gateway/t_callbacks.py \
 	tests/gateway/t_exact.py
-CI_TESTS += tests/gateway/t_addresses.py
+FULL_TESTS += tests/gateway/t_addresses.py
 CI_TESTS += tests/gateway/t_callback_kills.py
 CI_TESTS += tests/gateway/t_hosts.py tests/gateway/t_reuse.py
 CI_TESTS += tests/gateway/t_spares.py

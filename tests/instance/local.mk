@@ -19,7 +19,8 @@ UNSANITIZED_TESTS = tests/instance/t_bundle.py
 # It needs seccomp, and hides /proc, without which ASan cannot run.
 UNSANITIZED_TESTS += tests/instance/t_features.py
 CI_TESTS += tests/instance/t_overbilling.py
-CI_TESTS += tests/instance/t_environment.py tests/instance/t_fake_ip.py
+CI_TESTS += tests/instance/t_fake_ip.py
+FULL_TESTS += tests/instance/t_environment.py
 FULL_TESTS += tests/instance/t_pg_upgrade.py
 
 EXTRA_DIST += \

@@ -35,7 +35,7 @@ plan_programs = \
 	tests/integration/sql/check_sql_big \
 	tests/integration/sql/check_sql_snapshot
 EXTRA_PROGRAMS += $(plan_programs)
-CI_TESTS += $(plan_programs)
+FULL_TESTS += $(plan_programs)
 
 full_programs = \
 	tests/integration/life/check_database \
@@ -100,12 +100,10 @@ EXTRA_DIST += tests/integration/life/t_shared_database.py
 people_scripts = \
 	tests/integration/cli/t_app.sh \
 	tests/integration/cli/t_sandbox.sh \
-	tests/integration/cli/t_doctor.sh \
 	tests/integration/cli/t_cli.sh \
 	tests/integration/cli/t_browser.sh \
 	tests/integration/cli/t_console.sh \
 	tests/integration/cli/t_init.sh \
-	tests/integration/cli/t_metrics.sh \
 	tests/integration/cli/t_minio.sh \
 	tests/integration/cli/t_parked.sh \
 	tests/integration/cli/t_purge.sh \
@@ -114,11 +112,16 @@ people_scripts = \
 	tests/integration/cli/t_job.sh \
 	tests/integration/cli/t_render.sh \
 	tests/integration/cli/t_try.sh \
-	tests/integration/cli/t_setup.sh \
 	tests/integration/cli/t_start.sh \
 	tests/integration/cli/t_store.sh \
 	tests/integration/cli/t_trace.sh
 CI_TESTS += $(people_scripts)
+administration_scripts = \
+	tests/integration/cli/t_doctor.sh \
+	tests/integration/cli/t_metrics.sh \
+	tests/integration/cli/t_setup.sh
+FULL_TESTS += $(administration_scripts)
+EXTRA_DIST += $(administration_scripts)
 
 # documents and lists against what they speak of
 text_scripts = tests/integration/t_cases.sh tests/integration/t_manual.py \
