@@ -27,8 +27,10 @@ await bill("a lost one", [1, 1], async () => {
 		    (e) => e.status === 424);
 });
 await bill("one that is canceled", [1, 1], async () => {
+	// The poll worker sends a cancel too, and either may arrive first.
+	const mock = { never: true, cancel: ["pending", "pending"] };
 	const { request_id: requestId } = await fal.queue.submit(model,
-	    { input: { prompt: "a fox", mock: { never: true } } });
+	    { input: { prompt: "a fox", mock } });
 	let now;
 	do
 		now = await fal.queue.status(model, { requestId });
