@@ -53,7 +53,9 @@ LLVMFuzzerInitialize(int *argc, char ***argv)
 	static char folder[256], limit[64];
 	static char stats[] = "-print_final_stats=1", seed[] = "-seed=4711";
 	static char timeout[] = "-timeout=20";
-	static char *ours[7];
+	/* The default status of a crash is 77, which automake calls a skip. */
+	static char status[] = "-error_exitcode=1";
+	static char *ours[8];
 	const char *seconds = getenv("FUZZ_SECONDS");
 
 	fuzz_seed();
@@ -71,8 +73,9 @@ LLVMFuzzerInitialize(int *argc, char ***argv)
 	ours[2] = stats;
 	ours[3] = folder;
 	ours[4] = timeout;
-	ours[5] = seconds == NULL ? seed : NULL;
-	*argc = seconds == NULL ? 6 : 5;
+	ours[5] = status;
+	ours[6] = seconds == NULL ? seed : NULL;
+	*argc = seconds == NULL ? 7 : 6;
 	*argv = ours;
 	if (atexit(libfuzzer_report) != 0)
 		fatalx("atexit");
