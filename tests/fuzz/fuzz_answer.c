@@ -13,6 +13,7 @@
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/statedir/locate.h"
 #include "provider/parts.h"
 #include "common/text.h"
 #include "tests/fuzz/fuzz.h"
@@ -117,6 +118,7 @@ static const char *const seeds[] = {
 	"\x02\x8d\n{\"wait\":\"12s\"}",
 	"\x03\xc8X-Units: 3.008\n\n{\"b\":\"QQ==\",\"n\":1e999}",
 	"\x03\x86\n{\"error\":{\"message\":\"\xff\"}}", "\x03\xca\n",
+	"\x03\xc8\n{\"o\":[{\"u\":\"payonce-file:4\"},{\"u\":\"http://x/1\"}]}",
 };
 
 /* the bytes that stand for a status in the seeds and in any input */
@@ -185,13 +187,39 @@ check_submit(const struct provider *p, const struct task_context *task,
 	submit_verdict_done(&v);
 }
 
+/*
+ * A saved result also lists text that looks like a reference to a file.
+ * common/transfer/result.c drops those that name no file of the task.
+ */
+static void
+check_saved(const struct provider *p, const struct poll_verdict *v)
+{
+	struct poll_verdict again = { 0 };
+	size_t n = 0;
+
+	fuzz_expect(provider_read_saved(p, v->result, strlen(v->result),
+	    &again) == 0, "a saved result");
+	for (size_t i = 0; i < again.nartifacts; i++) {
+		const char *value = again.artifacts[i].value;
+
+		if (strcmp(again.artifacts[i].encoding, "url") == 0 &&
+		    strncmp(value, ARTIFACT_MARK, strlen(ARTIFACT_MARK)) == 0)
+			continue;
+		fuzz_expect(n < v->nartifacts &&
+		    strcmp(v->artifacts[n].value, value) == 0,
+		    "the same again");
+		n++;
+	}
+	fuzz_expect(n == v->nartifacts, "the same artifacts");
+	poll_verdict_done(&again);
+}
+
 static void
 check_poll(const struct provider *p, const struct task_context *task,
     const struct answer *a, bool is_result)
 {
-	struct poll_verdict v = { 0 }, again = { 0 };
+	struct poll_verdict v = { 0 };
 	struct buf b;
-	size_t i = 0;
 
 	fuzz_expect((is_result ? provider_read_result(p, task, a, &v) :
 	    provider_read_poll(p, task, a, &v)) == 0, "a verdict");
@@ -206,16 +234,10 @@ check_poll(const struct provider *p, const struct task_context *task,
 		buf_done(&b);
 		fuzz_expect(text_valid_len(v.result, strlen(v.result)) ==
 		    strlen(v.result), "a result in UTF-8");
-		fuzz_expect(v.class == POLL_FAILED ||
-		    v.class == POLL_CANCELED || (provider_read_saved(p,
-		    v.result, strlen(v.result), &again) == 0 &&
-		    again.nartifacts == v.nartifacts), "the same artifacts");
-		for (i = 0; i < v.nartifacts; i++)
-			fuzz_expect(strcmp(v.artifacts[i].value,
-			    again.artifacts[i].value) == 0, "the same again");
+		if (v.class != POLL_FAILED && v.class != POLL_CANCELED)
+			check_saved(p, &v);
 		if (v.nartifacts > 0)
 			fuzz_count(OUT_ARTIFACT);
-		poll_verdict_done(&again);
 	}
 	poll_verdict_done(&v);
 }
