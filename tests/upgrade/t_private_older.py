@@ -59,5 +59,9 @@ class Release08(private.Instances, private.Runs, private.PrivateBatches):
     release, is_shared = "acbd1b4a", True
 
 
+class Release09(private.Instances, private.Runs, private.PrivateBatches):
+    release, is_shared = "0b7dc01f", True
+
+
 if __name__ == "__main__":
     unittest.main(warnings="ignore")

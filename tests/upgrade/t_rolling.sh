@@ -189,7 +189,7 @@ roll()
 	down
 }
 
-[ $# -gt 0 ] || set -- 0b7dc01f
+[ $# -gt 0 ] || set -- 2569e828
 for release; do
 	roll "$release"
 done
