@@ -1,0 +1,333 @@
+-- resolve.sql - a person's decision about a parked task.
+--
+-- resolve(), at the end, calls the steps above it.  They run with its rights and settings,
+-- and v is the task's row, which it has locked.
+
+-- Raises an error if the arguments are invalid for any task.
+CREATE OR REPLACE FUNCTION payonce.resolve_check_arguments(p_action text, p_actor text,
+    p_note text, p_result jsonb, p_cost numeric) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+	IF coalesce(btrim(p_actor), '') = ''
+	    OR coalesce(btrim(p_note), '') = '' THEN
+		RAISE EXCEPTION 'payonce: resolve needs an actor (who decides) '
+		    'and a note (why)'
+		    USING ERRCODE = 'invalid_parameter_value';
+	END IF;
+	-- NaN is above all numbers
+	IF NOT (p_cost >= 0 AND p_cost < 'Infinity') THEN
+		RAISE EXCEPTION 'payonce: cost % is not an amount of money',
+		    p_cost USING ERRCODE = 'invalid_parameter_value';
+	END IF;
+	IF jsonb_typeof(p_result) <> 'object' OR jsonb_path_exists(
+	    p_result, '$.artifacts[*] ? (!exists (@.path))') THEN
+		RAISE EXCEPTION 'payonce: result must be a JSON object, and '
+		    'each of its artifacts an object with a path'
+		    USING ERRCODE = 'invalid_parameter_value',
+		    HINT = 'applications read it like any other: '
+			'{"artifacts": [{"path": "/path/of/it.png"}]}';
+	END IF;
+	IF (p_action IN ('adopt', 'requeue', 'failed', 'succeeded')) IS NOT TRUE THEN
+		RAISE EXCEPTION 'payonce: action % must be adopt, requeue, '
+		    'failed or succeeded',
+		    coalesce(quote_literal(p_action), 'NULL')
+		    USING ERRCODE = 'invalid_parameter_value';
+	END IF;
+END $$;
+
+-- Locks the task, and raises an error unless it is parked.
+CREATE OR REPLACE FUNCTION payonce.resolve_lock(p_id bigint, p_action text,
+    p_request_id text, p_now timestamptz) RETURNS payonce.generation_task
+LANGUAGE plpgsql AS $$
+DECLARE
+	v	payonce.generation_task;
+BEGIN
+	SELECT t.* INTO v FROM payonce.generation_task t
+	 WHERE t.id = p_id FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RAISE EXCEPTION 'payonce: there is no task %',
+		    coalesce(p_id::text, 'NULL')
+		    USING ERRCODE = 'no_data_found';
+	END IF;
+	-- An id that a person gave may be mistyped.  To ask for another one
+	-- costs nothing, and the old lease token ends.
+	IF v.status = 'SUBMITTED' AND p_action = 'adopt'
+	    AND v.decided_by IS NOT NULL AND v.result IS NULL
+	    AND p_request_id <> v.remote_request_id THEN
+		PERFORM pg_notify('payonce_park', v.lease_token::text);
+		UPDATE payonce.generation_task t
+		   SET status = 'OUTCOME_UNKNOWN', reason = 'resolved',
+		       parked_at = p_now, lease_owner = NULL,
+		       lease_expires_at = NULL,
+		       lease_token = nextval('payonce.lease_token_seq')
+		 WHERE t.id = v.id RETURNING t.* INTO v;
+	END IF;
+	IF v.status <> 'OUTCOME_UNKNOWN' THEN
+		RAISE EXCEPTION 'payonce: task % is %, not parked '
+		    '(OUTCOME_UNKNOWN): there is nothing to resolve',
+		    v.id, v.status
+		    USING ERRCODE = 'object_not_in_prerequisite_state';
+	END IF;
+	RETURN v;
+END $$;
+
+-- Refuses a requeue while the first request's response may still arrive.
+CREATE OR REPLACE FUNCTION payonce.resolve_check_requeue(v payonce.generation_task,
+    p_force boolean, p_now timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+	IF payonce.is_barred(v, payonce.barrier_floor()) THEN
+		RAISE EXCEPTION 'payonce: task % may be older than this history of '
+		    'the database, and a host may know of a request that the '
+		    'database has lost: wait for the hosts that payonce status '
+		    'names, or waive them', v.id
+		    USING ERRCODE = 'object_not_in_prerequisite_state';
+	END IF;
+	IF p_force THEN
+		RETURN;
+	END IF;
+	IF v.send_until > p_now THEN
+		RAISE EXCEPTION 'payonce: the request of task % may still be '
+		    'running: wait % seconds before a requeue', v.id,
+		    ceil(extract(epoch FROM v.send_until - p_now))::int
+		    USING ERRCODE = 'object_not_in_prerequisite_state',
+		    HINT = 'its response may arrive with an id; --force (in '
+			'SQL: force => true) gives that up, and may pay twice';
+	END IF;
+	IF num_nonnulls(v.remote_request_id, v.result) = 0
+	    AND payonce.silent_sender(v.id, v.attempt) IS NOT NULL THEN
+		RAISE EXCEPTION 'payonce: host % has sent task % and is '
+		    'silent; its receipt may have the response',
+		    payonce.silent_sender(v.id, v.attempt), v.id
+		    USING ERRCODE = 'object_not_in_prerequisite_state',
+		    HINT = 'start payonced there; if that host is gone for '
+			'good, --force (in SQL: force => true) pays again';
+	END IF;
+END $$;
+
+-- Refuses an adoption that has nothing to poll, or that takes another task's request.
+CREATE OR REPLACE FUNCTION payonce.resolve_check_adopt(v payonce.generation_task,
+    p_request_id text, p_force boolean) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+	v_other	bigint;
+BEGIN
+	IF v.reason = 'batch_parked' THEN
+		RAISE EXCEPTION 'payonce: task % cannot be adopted alone', v.id
+		    USING ERRCODE = 'object_not_in_prerequisite_state', HINT = v.detail;
+	END IF;
+	-- a saved answer is read again, by the provider's file as it is now
+	IF p_request_id IS NULL AND v.result IS NULL THEN
+		RAISE EXCEPTION 'payonce: adopt needs the request_id that the '
+		    'provider shows for task %', v.id
+		    USING ERRCODE = 'invalid_parameter_value',
+		    HINT = 'add --request-id ID (in SQL: request_id => ...); '
+			'the provider''s dashboard or the receipt has it';
+	END IF;
+	IF NOT coalesce(p_force, false)
+	    AND p_request_id IS DISTINCT FROM v.remote_request_id THEN
+		SELECT min(t.id) INTO v_other FROM payonce.generation_task t
+		 WHERE t.remote_request_id COLLATE "C" = p_request_id
+		   AND t.provider = v.provider AND t.id <> v.id;
+		IF v_other IS NOT NULL THEN
+			RAISE EXCEPTION 'payonce: task % has the request id % '
+			    'of % already', v_other, quote_literal(
+			    p_request_id), v.provider
+			    USING ERRCODE = 'object_not_in_prerequisite_state',
+			    HINT = 'check which request belongs to this task; '
+				'--force (in SQL: force => true) gives both '
+				'the same';
+		END IF;
+	END IF;
+END $$;
+
+-- Copies the attempt to past_attempt.  After a requeue, only that row has its cost.
+CREATE OR REPLACE FUNCTION payonce.resolve_keep_attempt(v payonce.generation_task,
+    p_action text, p_actor text, p_note text, p_cost numeric, p_currency text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+	INSERT INTO payonce.past_attempt (task_id, attempt, status, reason,
+	    detail, provider, model, own_id, idempotency_key,
+	    idempotency_expires_at, lookup_until, submit_started_at,
+	    submitted_at, remote_request_id, poll_url, result_url, cancel_url,
+	    cost_estimated, cost_actual, currency, result, action,
+	    superseded_by, note, trace_id, expected_currency, tariff,
+	    cost_announced, cost_provisional)
+	VALUES (v.id, v.attempt, v.status, v.reason, v.detail, v.provider,
+	    v.model, v.own_id, v.idempotency_key, v.idempotency_expires_at,
+	    v.lookup_until, v.submit_started_at, v.submitted_at,
+	    v.remote_request_id, v.poll_url, v.result_url, v.cancel_url,
+	    v.cost_estimated, CASE p_action WHEN 'requeue'
+	    THEN coalesce(p_cost, v.cost_actual) ELSE v.cost_actual END,
+	    coalesce(v.currency, p_currency), v.result, p_action,
+	    p_actor, p_note, v.trace_id, v.expected_currency,
+	    v.tariff, v.cost_announced, v.cost_provisional);
+	PERFORM payonce.count_server_errors(ARRAY[v.id]);
+END $$;
+
+-- Begins a new attempt, and returns its status.
+CREATE OR REPLACE FUNCTION payonce.resolve_requeue(v payonce.generation_task, p_note text,
+    p_now timestamptz) RETURNS payonce.task_status
+LANGUAGE plpgsql AS $$
+DECLARE
+	v_to	payonce.task_status := 'PENDING'::payonce.task_status;
+BEGIN
+	-- a parent that is not done: parked after a host was waived
+	IF EXISTS (SELECT 1 FROM payonce.task_dep d
+	    JOIN payonce.generation_task p ON p.id = d.parent
+	    WHERE d.child = v.id AND p.status <> 'SUCCEEDED') THEN
+		v_to := 'WAITING';
+	END IF;
+	UPDATE payonce.generation_task t
+	   SET status = v_to, reason = 'resolved',
+	       detail = p_note, run_at = p_now, due = true,
+	       attempt = t.attempt + 1, requeues = 0, parked_at = NULL,
+	       lease_token = nextval('payonce.lease_token_seq'),
+	       submit_started_at = NULL, mark_token = NULL,
+	       send_until = NULL,
+	       remote_request_id = NULL, trace_id = NULL,
+	       submitted_at = NULL, poll_url = NULL, result_url = NULL,
+	       cancel_url = NULL, poll_deadline_at = NULL,
+	       own_id = NULL, idempotency_key = NULL,
+	       idempotency_expires_at = NULL, lookup_until = NULL,
+	       fetch_before = NULL, progress = NULL,
+	       progress_note = NULL, cost_estimated = NULL,
+	       cost_actual = NULL, result = NULL, result_at = NULL,
+	       files_host = payonce.files_host(t.kind, ARRAY(
+		SELECT d.parent FROM payonce.task_dep d
+		 WHERE d.child = t.id),
+		payonce.files_sent(t.step, t.input)),
+	       decided_by = NULL, is_id_unconfirmed = NULL,
+	       cancel_requested_at = NULL, updated_at = p_now
+	 WHERE t.id = v.id;
+	RETURN v_to;
+END $$;
+
+-- Hands the task to a poll worker.
+CREATE OR REPLACE FUNCTION payonce.resolve_adopt(v payonce.generation_task, p_actor text,
+    p_note text, p_request_id text, p_cost numeric, p_currency text, p_now timestamptz)
+RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE payonce.generation_task t
+	   SET status = 'SUBMITTED', reason = 'resolved',
+	       detail = p_note, parked_at = NULL,
+	       lease_token = nextval('payonce.lease_token_seq'),
+	       remote_request_id = p_request_id,
+	       is_id_unconfirmed = t.is_id_unconfirmed
+		OR p_request_id IS DISTINCT FROM t.remote_request_id,
+	       submitted_at = coalesce(t.submitted_at, p_now),
+	       poll_url = CASE WHEN p_request_id = t.remote_request_id
+		THEN t.poll_url END,
+	       result_url = CASE WHEN p_request_id =
+		t.remote_request_id THEN t.result_url END,
+	       cancel_url = CASE WHEN p_request_id =
+		t.remote_request_id THEN t.cancel_url END,
+	       poll_deadline_at = p_now + CASE
+		WHEN t.poll_deadline_at > t.submitted_at
+		THEN t.poll_deadline_at - t.submitted_at
+		ELSE interval '1 hour' END,
+	       cost_actual = coalesce(p_cost, t.cost_actual),
+	       currency = coalesce(p_currency, t.currency),
+	       decided_by = p_actor,
+	       -- who adopts it wants it
+	       cancel_requested_at = NULL, updated_at = p_now
+	 WHERE t.id = v.id;
+END $$;
+
+-- Ends the task as SUCCEEDED or FAILED.
+CREATE OR REPLACE FUNCTION payonce.resolve_end(v payonce.generation_task,
+    p_to payonce.task_status, p_actor text, p_note text, p_request_id text, p_result jsonb,
+    p_cost numeric, p_currency text, p_now timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE payonce.generation_task t
+	   SET status = p_to, reason = 'resolved',
+	       detail = p_note, parked_at = NULL,
+	       lease_token = nextval('payonce.lease_token_seq'),
+	       remote_request_id = p_request_id,
+	       result = CASE p_to WHEN 'SUCCEEDED'
+		THEN coalesce(p_result, t.result)
+		ELSE t.result END,
+	       cost_actual = coalesce(p_cost, t.cost_actual),
+	       currency = coalesce(p_currency, t.currency),
+	       decided_by = p_actor, finished_at = p_now,
+	       updated_at = p_now
+	 WHERE t.id = v.id;
+END $$;
+
+-- Records the event, and updates the tasks that depend on this one.
+CREATE OR REPLACE FUNCTION payonce.resolve_propagate(v payonce.generation_task,
+    p_to payonce.task_status, p_action text, p_actor text, p_note text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+	INSERT INTO payonce.task_event (task_id, attempt, from_status,
+	    to_status, reason, detail, actor)
+	VALUES (v.id, v.attempt, 'OUTCOME_UNKNOWN', p_to,
+	    'resolved_' || p_action, p_note, p_actor);
+	IF p_to = 'SUBMITTED' THEN
+		PERFORM payonce.note_shared_ids(NULL, ARRAY[v.id]);
+		PERFORM pg_notify('payonce_new', '*');
+	END IF;
+	PERFORM payonce.settle(NULL, ARRAY[v.id], NULL, true);
+	PERFORM payonce.follow(NULL, b) FROM payonce.vendor_batch b
+	  WHERE b.carrier = v.id AND CASE WHEN b.is_open THEN payonce.may_gather() END;
+END $$;
+
+-- A person's decision about a parked task; the only way out besides a
+-- receipt.  The attempt's facts go to past_attempt first, whatever is
+-- decided.  The old lease token ends here, so nothing late can undo it.
+--   adopt       request_id: poll it.  Without one, what the provider answered
+--               is read once more
+--   requeue     a new attempt, which pays again.  Refused while the old request
+--               may still run (send_until)
+--   succeeded   result: a person has it
+--   failed      nobody wants it any more
+-- force: although it may still run, or another task has that request id.
+CREATE OR REPLACE FUNCTION payonce.resolve(id bigint, action text, actor text,
+    note text, request_id text DEFAULT NULL, result jsonb DEFAULT NULL,
+    cost numeric DEFAULT NULL, currency text DEFAULT NULL,
+    force boolean DEFAULT false) RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v		payonce.generation_task;
+	v_to		payonce.task_status;
+	v_request_id	text;
+	v_now		timestamptz := clock_timestamp();
+BEGIN
+	PERFORM payonce.resolve_check_arguments(action, actor, note, result, cost);
+	v := payonce.resolve_lock(id, action, request_id, v_now);
+	v_request_id := coalesce(nullif(request_id, ''), v.remote_request_id);
+	IF octet_length(v_request_id) > 1024 THEN
+		RAISE EXCEPTION 'payonce: a request id has at most 1024 bytes, '
+		    'this one %', octet_length(v_request_id)
+		    USING ERRCODE = 'invalid_parameter_value';
+	END IF;
+	IF action = 'requeue' THEN
+		PERFORM payonce.resolve_check_requeue(v, force, v_now);
+	ELSIF action = 'adopt' THEN
+		PERFORM payonce.resolve_check_adopt(v, v_request_id, force);
+	ELSIF action = 'succeeded' AND result IS NULL AND v.result IS NULL THEN
+		RAISE EXCEPTION 'payonce: succeeded needs the result of task %',
+		    v.id USING ERRCODE = 'invalid_parameter_value',
+		    HINT = 'add --result JSON (in SQL: result => ...)';
+	END IF;
+
+	PERFORM payonce.resolve_keep_attempt(v, action, actor, note, cost, currency);
+	PERFORM set_config('payonce.evidence', 'resolve', true);
+	IF action = 'requeue' THEN
+		v_to := payonce.resolve_requeue(v, note, v_now);
+	ELSIF action = 'adopt' THEN
+		v_to := 'SUBMITTED'::payonce.task_status;
+		PERFORM payonce.resolve_adopt(v, actor, note, v_request_id, cost, currency, v_now);
+	ELSE
+		v_to := upper(action)::payonce.task_status;
+		PERFORM payonce.resolve_end(v, v_to, actor, note, v_request_id, result, cost,
+		    currency, v_now);
+	END IF;
+	PERFORM set_config('payonce.evidence', '', true);
+	PERFORM payonce.resolve_propagate(v, v_to, action, actor, note);
+	RETURN v_to::text;
+END $$;
