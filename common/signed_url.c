@@ -85,6 +85,16 @@ find_scheme(const char *url, const char *query)
 	return NULL;
 }
 
+/* CloudFront and the stores of Alibaba, ByteDance and Tencent use this word. */
+bool
+signed_url_is_signed(const char *url)
+{
+	const char	*query = url + strcspn(url, "?#");
+
+	return find_scheme(url, query) != NULL ||
+	    (*query == '?' && strcasestr(query, "signature=") != NULL);
+}
+
 /* Leaves out empty if the URL is not signed. */
 static int
 put_unsigned(const char *url, struct buf *out)

@@ -4,6 +4,8 @@
 #ifndef PAYONCE_SIGNED_URL_H
 #define PAYONCE_SIGNED_URL_H
 
+#include <stdbool.h>
+
 #include "common/buf.h"
 
 /*
@@ -12,5 +14,7 @@
  * PO_ENOMEM.  payonce.unsigned() is the same in SQL.
  */
 int	signed_url_strip(const char *json, struct buf *out);
+/* Also recognizes signers whose parameters signed_url_strip() keeps. */
+bool	signed_url_is_signed(const char *url);
 
 #endif

@@ -5,6 +5,7 @@
 #include "gateway/gateway.h"
 
 #include <string.h>
+#include <time.h>
 
 #include "common/buf.h"
 #include "common/fdutil.h"
@@ -119,6 +120,17 @@ read_output(const PGresult *res, int row, const char *files, struct buf *ret)
 	return is_read;
 }
 
+/* Where the result has a URL of its own, the row may have either response. */
+static bool
+has_failed_poll(const PGresult *res, int row, const struct provider *p)
+{
+	const char	*output = db_text(res, row, "output");
+
+	return strcmp(db_text(res, row, "status"), "FAILED") == 0 &&
+	    output != NULL && db_i64(res, row, "http_status", 0) < 300 &&
+	    provider_is_failure(p, output);
+}
+
 int
 answer_put_state(struct evbuffer *out, const PGresult *res, int row,
     const struct provider *p, const char *id, const char *base,
@@ -132,7 +144,7 @@ answer_put_state(struct evbuffer *out, const PGresult *res, int row,
 				    strcmp(status, "FAILED") == 0;
 	struct served_state	 s = { .id = id,
 	    .model = db_text(res, row, "model"), .base = base,
-	    .class = POLL_PENDING,
+	    .class = POLL_PENDING, .now_s = time(NULL),
 	    .is_begun = !is_first && strcmp(status, "SUBMITTED") == 0 };
 	struct buf		 b, body;	/* jsonb has blanks in it */
 	bool			 is_whole;
@@ -144,7 +156,8 @@ answer_put_state(struct evbuffer *out, const PGresult *res, int row,
 		return answer_put(out, res, row, p, files, keeps_urls, &type);
 	if (strcmp(status, "CANCELED") == 0)
 		s.class = POLL_CANCELED;
-	else if (is_over && provider_has_result_fetch(p))
+	else if (is_over && provider_has_result_fetch(p) &&
+	    !has_failed_poll(res, row, p))
 		s.class = POLL_DONE;	/* the client fetches what it was */
 	else if (is_over && (output == NULL || output[0] != '{' || said >= 300))
 		return answer_put(out, res, row, p, files, keeps_urls, &type);
@@ -155,9 +168,15 @@ answer_put_state(struct evbuffer *out, const PGresult *res, int row,
 		is_whole = read_output(res, row, files, &body);
 		s.body = buf_text(&body);
 	}
-	is_whole = is_whole && provider_write_state(p, &s, &b) == 0 &&
-	    put_json(out, buf_text(&b), files, res, row, p, keeps_urls);
+	is_whole = is_whole && provider_write_state(p, &s, &b) == 0;
 	buf_done(&body);
+	/* If the provider's format cannot express a cancel, an error does. */
+	if (s.class == POLL_CANCELED && !provider_is_failure(p, buf_text(&b))) {
+		buf_done(&b);
+		return answer_put(out, res, row, p, files, keeps_urls, &type);
+	}
+	is_whole = is_whole &&
+	    put_json(out, buf_text(&b), files, res, row, p, keeps_urls);
 	buf_done(&b);
 	if (is_whole)
 		return 200;

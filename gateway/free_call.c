@@ -13,6 +13,9 @@
 #include "gateway/call.h"
 #include "gateway/db_pipeline.h"
 
+/* These are fal's exact words, which Vercel's provider compares. */
+#define IN_PROGRESS	"Request is still in progress"
+
 enum { RELAY_WAIT_MS = 60000, ID_POLL_MS = 250 };
 
 static void
@@ -116,8 +119,7 @@ send_stored(struct call *c, const PGresult *res)
 	else if (db_bool(res, 0, "is_over"))
 		task_row_send_result(c, res, 0);
 	else
-		caller_fail(&c->caller, 400, "still_running", "The request is "
-		    "still in progress.");
+		caller_fail(&c->caller, 400, "still_running", IN_PROGRESS);
 }
 
 static void

@@ -9,6 +9,7 @@
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/signed_url.h"
 #include "provider/links.h"
 #include "provider/parts.h"
 #include "provider/speech.h"
@@ -159,14 +160,21 @@ is_api_call(const struct provider *p, const char *url)
 	    strncasecmp(url, p->base, strlen(p->base)) == 0;
 }
 
+static bool
+is_in_request(const struct task_context *task, const char *text)
+{
+	return task != NULL && task->input != NULL &&
+	    memmem(task->input, task->input_len, text, strlen(text)) != NULL;
+}
+
 /*
  * Whether a URL is a file of the result.  One at a host that is not allowed
  * counts if it clearly is a file, so that the task parks as artifact_lost
  * rather than succeeding without it.  url is the escaped text.
  */
 static bool
-is_file_url(const struct provider *p, const char *text, const char *url,
-    struct jtext key, const struct level *in)
+is_file_url(const struct provider *p, const struct view *view, const char *text,
+    const char *url, struct jtext key, const struct level *in)
 {
 	bool is_keyed = false;
 
@@ -182,9 +190,12 @@ is_file_url(const struct provider *p, const char *text, const char *url,
 		return !in->is_prose && !jtext_is(key, "text") &&
 		    strchr(strchr(text, ' '), '/') == NULL &&
 		    has_media_extension(url);
-	return provider_check_download(p, url, &is_keyed) == 0 ||
-	    (!in->is_prose && !jtext_is(key, "text") &&
-	    has_media_extension(url));
+	if (provider_check_download(p, url, &is_keyed) == 0)
+		return true;
+	if (in->is_prose || jtext_is(key, "text"))
+		return false;
+	return has_media_extension(url) ||
+	    (signed_url_is_signed(url) && !is_in_request(view->task, text));
 }
 
 /* Takes text over. */
@@ -195,7 +206,7 @@ take_if_file(const struct provider *p, const struct view *view, char *text,
 	char *url = url_escape(text);
 	int rc = url != NULL ? 0 : PO_ENOMEM;
 
-	if (rc == 0 && is_file_url(p, text, url, key, in))
+	if (rc == 0 && is_file_url(p, view, text, url, key, in))
 		rc = take("url", view, text, v);
 	else
 		mem_free(text);

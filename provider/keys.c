@@ -364,7 +364,7 @@ const struct provider_key provider_keys[] = {
 	KEY("answer.thought_start", one_word, answer.thought_start),
 	KEY("answer.thought_end", one_word, answer.thought_end),
 
-	KEY("cost.at", choice, cost.at, .words = "submit poll result"),
+	KEY("cost.at", choice, cost.at, .words = "submit poll result both"),
 	KEY("cost.value", figures, cost.values),
 	KEY("cost.free_if", predicates, cost.free),
 	KEY("cost.scale", decimal, cost.scale, .usual = "1"),

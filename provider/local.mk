@@ -67,6 +67,7 @@ libprovider_a_SOURCES = \
 	provider/request.c \
 	provider/selector.c \
 	provider/serve.c \
+	provider/state.c \
 	provider/speech.c \
 	provider/speech.h \
 	provider/stream_reader.c \

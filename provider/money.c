@@ -11,6 +11,7 @@
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/text.h"
 #include "provider/parts.h"
 #include "provider/price/usage.h"
 
@@ -30,7 +31,9 @@ static int	price_usage(const struct cost_rules *, const char *usage,
 bool
 cost_is_at(const struct provider *p, const char *place)
 {
-	return p->cost.at != NULL && strcmp(p->cost.at, place) == 0;
+	if (text_is_same(p->cost.at, "both"))
+		return strcmp(place, "submit") == 0;	/* see cost_settle() */
+	return text_is_same(p->cost.at, place);
 }
 
 static bool
@@ -242,6 +245,19 @@ cost_of(const struct provider *p, const struct task_context *task,
 		return read_currency(&p->cost, view, ret_currency);
 	*ret_currency = mem_strdup(sum.currency);
 	return *ret_currency != NULL ? 0 : PO_ENOMEM;
+}
+
+/* A configured or listed price must not replace what the vendor has stated. */
+int
+cost_settle(const struct provider *p, const struct task_context *task,
+    const struct view *view, char **cost, char **currency)
+{
+	struct cost_rules stated = p->cost;
+
+	if (!text_is_same(p->cost.at, "both"))
+		return 0;
+	stated.prices.count = 0;
+	return cost_read(&stated, task, view, false, cost, currency);
 }
 
 int

@@ -516,6 +516,11 @@ int	artifacts_list_links(const struct provider *, const struct view *,
 int	artifacts_list(const struct provider *, const struct view *,
 	    struct poll_verdict *);
 
+/* ---- state.c ------------------------------------------------------------ */
+
+/* Whether the first selector names a member, without an index or wildcard. */
+bool	state_can_set(const struct selectors *);
+
 /* ---- form.c ------------------------------------------------------------- */
 
 /*
@@ -539,6 +544,9 @@ bool	host_list_has(const struct words *, const struct url_parts *);
 
 /* ---- money.c ------------------------------------------------------------ */
 
+/* Under cost.at = both, reads the cost.value of a final response. */
+int	cost_settle(const struct provider *, const struct task_context *,
+	    const struct view *, char **cost, char **currency);
 /* cost_is_at() says whether the price stands in that answer: "submit" ... */
 bool	cost_is_at(const struct provider *, const char *place);
 /*

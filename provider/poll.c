@@ -231,13 +231,13 @@ poll_verdict_done(struct poll_verdict *v)
 }
 
 int
-provider_read_saved(const struct provider *p, const char *result, size_t len,
-    struct poll_verdict *ret)
+provider_read_saved(const struct provider *p, const struct task_context *task,
+    const char *result, size_t len, struct poll_verdict *ret)
 {
 	struct poll_verdict v = {
 		.class = POLL_DONE, .progress = -1, .retry_after_ms = -1
 	};
-	struct view view = { 0 };
+	struct view view = { .task = task };
 	struct buf clean;
 	int rc = 0;
 
@@ -410,6 +410,8 @@ poll_finish(const struct provider *p, const struct task_context *task,
 	    v->class != POLL_MISSED && v->class != POLL_ACCOUNT)
 		rc = cost_of(p, task, view, v->class == POLL_DONE,
 		    &v->cost, &v->currency, &v->estimate);
+	if (rc == 0 && v->class != POLL_MISSED && v->class != POLL_ACCOUNT)
+		rc = cost_settle(p, task, view, &v->cost, &v->currency);
 	if (rc == 0 && (v->class == POLL_FAILED || v->class == POLL_CANCELED))
 		rc = cost_waive(p, view, &v->cost, &v->currency);
 	if (rc == 0 && v->cost == NULL && ((v->class == POLL_DONE && is_last) ||

@@ -438,10 +438,12 @@ int	 provider_read_upload(const struct provider *, const struct answer *,
 enum submit_class provider_put_class(int status);
 /*
  * provider_read_saved() lists the artifacts of a result that was saved on
- * the row earlier (the text that poll_verdict.result held).
+ * the row earlier (the text that poll_verdict.result held).  The task may be
+ * NULL.
  */
-int	 provider_read_saved(const struct provider *, const char *result,
-	    size_t len, struct poll_verdict *ret);
+int	 provider_read_saved(const struct provider *,
+	    const struct task_context *, const char *result, size_t len,
+	    struct poll_verdict *ret);
 /*
  * provider_trace_id() is what submit.trace finds in the headers, or in a result
  * (may be NULL).  NULL: nothing usable.  The caller frees.
@@ -483,7 +485,7 @@ struct served_state {
 	const char	*base;		/* of the URLs that it is given */
 	enum poll_class	 class;		/* pending, done, failed, canceled */
 	bool		 is_begun;	/* a pending one: it runs */
-	const char	*error;		/* for people, or NULL */
+	int64_t		 now_s;		/* for {since} */
 	const char	*body;		/* the provider's last word, or NULL */
 };
 
@@ -523,11 +525,13 @@ int	 provider_read_input(const struct provider *, const char *body,
 /* provider_is_awaited(): the client expects the result as its answer. */
 bool	 provider_is_awaited(const struct provider *, const char *body,
 	    size_t len);
-/* For a queued call: 201, unless clients take only 200, as Google's do. */
+/* For a queued call: the first of submit.accept, or else 200. */
 int	 provider_accept_status(const struct provider *);
 /* provider_trace_header() names a request on each answer; NULL: none does. */
 const char	*provider_trace_header(const struct provider *);
-/* provider_write_state() appends JSON that this file would read so. */
+/* Whether the body of a poll says that its request failed or was canceled. */
+bool	 provider_is_failure(const struct provider *, const char *body);
+/* Fills an empty buffer with JSON that this file would read so. */
 int	 provider_write_state(const struct provider *,
 	    const struct served_state *, struct buf *out);
 

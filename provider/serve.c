@@ -19,22 +19,6 @@
 #include "provider/unlisted_api.h"
 #include "common/text.h"
 
-#define MEMBERS_MAX	8
-
-/* A member of an answer: where the file looks for it, and its text. */
-struct member {
-	const struct selector	*at;
-	const char		*text;
-};
-
-/* Google's status is "done": true, and in JavaScript "false" is true. */
-static int
-put_value(struct buf *out, const char *text)
-{
-	return strcmp(text, "true") == 0 || strcmp(text, "false") == 0 ?
-	    buf_puts(out, text) : text_put_json(out, text, strlen(text));
-}
-
 static const struct call *
 call_of(const struct provider *p, enum served what)
 {
@@ -45,23 +29,6 @@ call_of(const struct provider *p, enum served what)
 	};
 
 	return calls[what];
-}
-
-/* A place that an answer can have: an object's member, or one of a member. */
-static bool
-is_plain(const struct selectors *list)
-{
-	size_t i = 0;
-
-	if (list->count == 0 || list->v[0].header != NULL ||
-	    list->v[0].count == 0)
-		return false;
-	for (i = 0; i < list->v[0].count; i++)
-		if (list->v[0].segments[i][0] == '*' ||
-		    (list->v[0].segments[i][0] >= '0' &&
-		    list->v[0].segments[i][0] <= '9'))
-			return false;
-	return true;
 }
 
 /* Some want more in an answer than a request's id and its state. */
@@ -100,8 +67,8 @@ provider_can_serve(const struct provider *p)
 	size_t len = 0;
 
 	return provider_read_input(p, "{}", 2, &input, &len, NULL) == 0 &&
-	    (p->is_sync || (is_plain(&p->submit_rules.id) &&
-	    is_plain(&p->poll_rules.status) && is_understood(p)));
+	    (p->is_sync || (state_can_set(&p->submit_rules.id) &&
+	    state_can_set(&p->poll_rules.status) && is_understood(p)));
 }
 
 /* ---- what a client asks for ---------------------------------------------- */
@@ -402,185 +369,12 @@ provider_is_awaited(const struct provider *p, const char *body, size_t len)
 
 /* ---- what a client understands ------------------------------------------- */
 
-static int
-compare_members(const struct member *a, const struct member *b)
-{
-	size_t i = 0;
-	int diff = 0;
-
-	for (i = 0; diff == 0 && i < a->at->count && i < b->at->count; i++)
-		diff = strcmp(a->at->segments[i], b->at->segments[i]);
-	return diff;
-}
-
-/* Keeps them in order, so that those of one object stand together. */
-static void
-add_member(struct member *list, size_t *count, const struct selector *at,
-    const char *text)
-{
-	struct member m = { .at = at, .text = text };
-	size_t i = 0;
-
-	for (i = *count; i > 0 && compare_members(&list[i - 1], &m) > 0; i--)
-		;
-	if (text == NULL || *count == MEMBERS_MAX ||
-	    (i > 0 && compare_members(&list[i - 1], &m) == 0))
-		return;
-	memmove(&list[i + 1], &list[i], (*count - i) * sizeof(*list));
-	list[i] = m;
-	(*count)++;
-}
-
-static int
-put_key(struct buf *out, const char *name)
-{
-	int rc = text_put_json(out, name, strlen(name));
-
-	return rc < 0 ? rc : buf_putc(out, ':');
-}
-
-/* The members without the last brace: {"id":"1","urls":{"get":"..."} */
-static int
-put_members(struct buf *out, const struct member *list, size_t count)
-{
-	const struct selector *at = NULL, *last = NULL;
-	size_t i = 0, same = 0, depth = 0;
-	int rc = buf_putc(out, '{');
-
-	for (i = 0; rc == 0 && i < count; i++, last = at) {
-		at = list[i].at;
-		for (same = 0; last != NULL && same + 1 < at->count &&
-		    same + 1 < last->count && strcmp(at->segments[same],
-		    last->segments[same]) == 0; same++)
-			;
-		for (; rc == 0 && depth > same; depth--)
-			rc = buf_putc(out, '}');
-		if (rc == 0 && i > 0)
-			rc = buf_putc(out, ',');
-		for (; rc == 0 && depth + 1 < at->count; depth++) {
-			rc = put_key(out, at->segments[depth]);
-			if (rc == 0)
-				rc = buf_putc(out, '{');
-		}
-		if (rc == 0)
-			rc = put_key(out, at->segments[depth]);
-		if (rc == 0)
-			rc = put_value(out, list[i].text);
-	}
-	for (; rc == 0 && depth > 0; depth--)
-		rc = buf_putc(out, '}');
-	return rc;
-}
-
-/* What the provider said beside that. */
-static int
-put_others(struct buf *out, const struct member *list, size_t count,
-    const char *body)
-{
-	struct jtext whole = { .at = body, .len = strlen(body) };
-	struct jtext key = { 0 }, v = { 0 };
-	struct jtext_iter it;
-	size_t i = 0;
-	int rc = 0;
-
-	jtext_iter_init(&it, whole);
-	while (rc == 0 && jtext_iter_next(&it, &key, &v)) {
-		for (i = 0; i < count; i++)
-			if (jtext_is(key, list[i].at->segments[0]))
-				break;
-		if (i < count || key.at == NULL)
-			continue;
-		if ((rc = buf_putc(out, ',')) == 0 &&
-		    (rc = buf_put(out, key.at, key.len)) == 0 &&
-		    (rc = buf_putc(out, ':')) == 0)
-			rc = buf_put(out, v.at, v.len);
-	}
-	return rc;
-}
-
-/* The URL of a later request, as our own client would ask it. */
-static int
-put_url(const struct provider *p, const char *name,
-    const struct served_state *s, struct buf *out)
-{
-	const struct call *call = strcmp(name, "poll_url") == 0 ? &p->poll :
-	    strcmp(name, "result_url") == 0 ? &p->result : &p->cancel;
-	const struct task_context task = { .request_id = s->id,
-	    .model = s->model };
-	struct scope scope = { .provider = p, .task = &task };
-	size_t i = 0;
-	int rc = buf_puts(out, s->base);
-
-	for (i = 0; rc == 0 && i < call->urls.count; i++)
-		if (template_suits(&call->urls.v[i], &task))
-			return template_expand(&call->urls.v[i], TEMPLATE_URL,
-			    &scope, out);
-	return rc == 0 ? PO_ENOENT : rc;
-}
-
-int
-provider_accept_status(const struct provider *p)
-{
-	const struct words *w = &p->submit_rules.statuses[SUBMIT_ACCEPTED];
-
-	return w->count == 1 && strcmp(w->v[0], "200") == 0 ? 200 : 201;
-}
-
 const char *
 provider_trace_header(const struct provider *p)
 {
 	const struct selectors	*list = &p->submit_rules.trace;
 
 	return list->count > 0 ? list->v[0].header : NULL;
-}
-
-static const char *
-state_word(const struct provider *p, enum poll_class class, bool is_begun)
-{
-	const struct words *w = &p->poll_rules.words[class];
-
-	if (w->count == 0)
-		w = &p->poll_rules.words[POLL_DONE];
-	return w->count == 0 ? NULL : w->v[is_begun ? w->count - 1 : 0];
-}
-
-int
-provider_write_state(const struct provider *p, const struct served_state *s,
-    struct buf *out)
-{
-	const struct saved_urls *saved = &p->submit_rules.saved_urls;
-	struct member list[MEMBERS_MAX + 1];
-	const struct task_context task = { .request_id = s->id,
-	    .model = s->model != NULL ? s->model : "" };
-	struct scope scope = { .provider = p, .task = &task };
-	struct buf urls[3], more;
-	size_t count = 0, i = 0, n = saved->count < 3 ? saved->count : 3;
-	int rc = 0;
-
-	add_member(list, &count, &p->submit_rules.id.v[0], s->id);
-	if (s->body == NULL)
-		add_member(list, &count, &p->poll_rules.status.v[0],
-		    state_word(p, s->class, s->is_begun));
-	if (s->error != NULL && is_plain(&p->poll_rules.error))
-		add_member(list, &count, &p->poll_rules.error.v[0], s->error);
-	for (i = 0; i < n; i++) {
-		buf_init(&urls[i], 2 * PROVIDER_URL_MAX);
-		if (put_url(p, saved->v[i].name, s, &urls[i]) == 0)
-			add_member(list, &count, &saved->v[i].selector,
-			    buf_text(&urls[i]));
-	}
-	rc = put_members(out, list, count);
-	if (rc == 0 && s->body != NULL)
-		rc = put_others(out, list, count, s->body);
-	buf_init(&more, 2 * PROVIDER_URL_MAX);
-	if (rc == 0 && s->body == NULL && p->gateway.pending.body != NULL &&
-	    (rc = body_expand(p->gateway.pending.body, &scope, &more)) == 0)
-		rc = put_others(out, list, count, buf_text(&more));
-	buf_done(&more);
-	mem_free(scope.error);
-	for (i = 0; i < n; i++)
-		buf_done(&urls[i]);
-	return rc < 0 ? rc : buf_putc(out, '}');
 }
 
 bool

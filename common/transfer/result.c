@@ -315,7 +315,7 @@ result_list_saved(struct attempt of, const char *text,
 	const size_t skip = strlen(ARTIFACT_MARK);
 	const struct artifact *a = NULL;
 	size_t i = 0, kept = 0;
-	int rc = provider_read_saved(of.provider, text, len, v);
+	int rc = provider_read_saved(of.provider, &of.context, text, len, v);
 
 	if (rc < 0)
 		return rc;

@@ -152,7 +152,7 @@ encoding_of(const struct provider *p, const char *json, struct jtext string,
 
 	if (cache->result == NULL &&
 	    (saved = mem_printf("{\"output\":%s}", json)) != NULL) {
-		(void)provider_read_saved(p, saved, strlen(saved), cache);
+		(void)provider_read_saved(p, NULL, saved, strlen(saved), cache);
 		mem_free(saved);
 	}
 	for (i = 0; i < cache->nartifacts; i++)

@@ -1,5 +1,5 @@
 /*
- * legacy_paths.c - the listed paths that were unlisted in release 0.6 or 0.7.
+ * legacy_paths.c - the listed paths that were unlisted in an earlier release.
  *
  * A run may have recorded such a call under another URL and kind, and --price
  * and --pass still apply to it.
@@ -68,6 +68,8 @@ legacy_paths_url(const struct call *c)
 		return url;
 	if (strcmp(vendor, "gemini") == 0)
 		return former_gemini_url(c);
+	if (strcmp(vendor, "kling") == 0)
+		return mem_strdup(r->bare);
 	return fnmatch("@(openai_decisions|together_text|@(ark|openrouter|xai)"
 	    "_image)", name, FNM_EXTMATCH) == 0 || (r->url.is_further &&
 	    (strcmp(vendor, "runway") == 0 || strcmp(vendor, "luma") == 0)) ?

@@ -197,7 +197,7 @@ check_saved(const struct provider *p, const struct poll_verdict *v)
 	struct poll_verdict again = { 0 };
 	size_t n = 0;
 
-	fuzz_expect(provider_read_saved(p, v->result, strlen(v->result),
+	fuzz_expect(provider_read_saved(p, NULL, v->result, strlen(v->result),
 	    &again) == 0, "a saved result");
 	for (size_t i = 0; i < again.nartifacts; i++) {
 		const char *value = again.artifacts[i].value;

@@ -279,7 +279,10 @@ BEGIN
 	   AND CASE WHEN p_is_waiting AND EXISTS (SELECT FROM payonce.recheck r WHERE r.is_open)
 		THEN NOT payonce.is_rechecking(t.id) ELSE true END
 	LOOP
-		IF status = 'CANCELED' THEN
+		-- The caller may download from a host that payonce may not, so it gets the result.
+		IF status = 'OUTCOME_UNKNOWN' AND files::jsonb @? '$[*] ? (@.lost == "host not allowed")' THEN
+			status := 'SUCCEEDED';
+		ELSIF status = 'CANCELED' THEN
 			v_refusal := payonce.call_refusal(reason);
 			IF v_refusal IS NOT NULL AND p_is_waiting THEN
 				SELECT 'PENDING', false, v_refusal,

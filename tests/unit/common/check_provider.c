@@ -356,7 +356,7 @@ START_TEST(test_poll)
 		    0);
 	} else if (v.result != NULL) {
 		ck_assert_int_eq(strncmp(v.result, "{\"output\":", 10), 0);
-		ck_assert_int_eq(provider_read_saved(p, v.result,
+		ck_assert_int_eq(provider_read_saved(p, NULL, v.result,
 		    strlen(v.result), &again), 0);
 		ck_assert_uint_eq(again.nartifacts, v.nartifacts);
 		ck_assert_str_eq(again.result, v.result);
@@ -388,8 +388,8 @@ START_TEST(test_deep_result)
 	a.body_len = head + 129;
 	ck_assert_int_eq(provider_read_result(p, &task, &a, &v), 0);
 	ck_assert_int_eq(v.class, POLL_DONE);
-	ck_assert_int_eq(provider_read_saved(p, v.result, strlen(v.result),
-	    &again), 0);
+	ck_assert_int_eq(provider_read_saved(p, NULL, v.result,
+	    strlen(v.result), &again), 0);
 	ck_assert_uint_eq(again.nartifacts, 1);
 	ck_assert_str_eq(again.artifacts[0].value, "x");
 	poll_verdict_done(&again);

@@ -66,13 +66,13 @@ START_TEST(shipped_files)
 	const struct provider *p;
 	struct request r;
 	char *error = NULL;
-	size_t i, served = 0;
+	size_t i;
 
 	for (i = 0; i < conf->nproviders; i++) {
 		p = conf->providers[i].provider;
+		/* t_providers.py checks which files these are. */
 		if (!provider_can_serve(p))
 			continue;
-		served++;
 		ck_assert_int_eq(provider_build_submit(p, &task, &r, &error),
 		    0);
 		check_url(p, &r, SERVED_SUBMIT);
@@ -89,7 +89,6 @@ START_TEST(shipped_files)
 		if (provider_has_result_fetch(p))
 			check_state(p, POLL_DONE);
 	}
-	ck_assert_uint_ge(served, 15);
 	conf_free(&conf);
 }
 END_TEST

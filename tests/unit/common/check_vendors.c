@@ -268,7 +268,7 @@ START_TEST(test_too_many_files_are_not_dropped_silently)
 	for (int i = 0; i < 1005; i++)
 		ck_assert_int_eq(buf_printf(&b, "\"https://fal.media/%d\"%s", i,
 		    i < 1004 ? "," : "]}"), 0);
-	ck_assert_int_eq(provider_read_saved(tool_provider(conf, "fal"),
+	ck_assert_int_eq(provider_read_saved(tool_provider(conf, "fal"), NULL,
 	    buf_text(&b), buf_left(&b), &v), 0);
 	ck_assert_uint_eq(v.nartifacts, 1001);
 	ck_assert_ptr_null(v.artifacts[999].lost);
