@@ -1,4 +1,7 @@
-"""The polls, results and streams of a task that has ended, at a vendor that has forgotten it."""
+"""The polls, results and streams of a task that has ended, at a vendor that has forgotten it.
+
+These are special cases; t_providers.py has the plain poll of every provider file.
+"""
 
 import itertools
 import json
@@ -33,24 +36,12 @@ def make_apis():
             {"id": "ID", "status": "failed", "error": "no"},
         ),
         "openai": RESPONSES,
-        "azure_openai": RESPONSES,
         "gemini_interactions": (
             "/interactions",
             {"id": "ID", "status": "in_progress"},
             "/interactions/ID",
             {"id": "ID", "status": "completed", "steps": STEPS},
             {"id": "ID", "status": "failed"},
-        ),
-        "gemini_veo": (
-            "/models/m:predictLongRunning",
-            {"name": "models/m/operations/ID"},
-            "/models/m/operations/ID",
-            {
-                "name": "models/m/operations/ID",
-                "done": True,
-                "response": {"generateVideoResponse": {"generatedSamples": [{"video": {"uri": FILE}}]}},
-            },
-            {"name": "models/m/operations/ID", "done": True, "error": {"message": "no"}},
         ),
         "runway": (
             "/text_to_video",
@@ -65,48 +56,6 @@ def make_apis():
             "/generations/ID",
             {"id": "ID", "state": "completed", "assets": {"video": FILE}},
             {"id": "ID", "state": "failed"},
-        ),
-        "bfl": (
-            "/flux",
-            {"id": "ID"},
-            "/get_result?id=ID",
-            {"id": "ID", "status": "Ready", "result": {"sample": FILE}},
-            {"id": "ID", "status": "Content Moderated"},
-        ),
-        "ark": (
-            "/contents/generations/tasks",
-            {"id": "ID"},
-            "/contents/generations/tasks/ID",
-            {"id": "ID", "status": "succeeded", "content": {"video_url": FILE}},
-            {"id": "ID", "status": "failed"},
-        ),
-        "dashscope": (
-            "/services/aigc/image-generation/generation",
-            {"output": {"task_id": "ID"}},
-            "/tasks/ID",
-            {"output": {"task_id": "ID", "task_status": "SUCCEEDED", "video_url": FILE}},
-            {"output": {"task_id": "ID", "task_status": "FAILED"}},
-        ),
-        "openrouter": (
-            "/videos",
-            {"id": "ID"},
-            "/videos/ID",
-            {"id": "ID", "status": "completed", "unsigned_urls": [FILE]},
-            {"id": "ID", "status": "failed"},
-        ),
-        "together": (
-            "/v2/videos",
-            {"id": "ID"},
-            "/v2/videos/ID",
-            {"id": "ID", "status": "completed", "outputs": {"video_url": FILE}},
-            {"id": "ID", "status": "failed"},
-        ),
-        "xai": (
-            "/videos/edits",
-            {"request_id": "ID"},
-            "/videos/ID",
-            {"status": "done", "video": {"url": FILE}},
-            {"status": "failed"},
         ),
     }
 
@@ -172,14 +121,6 @@ FAL = (
 
 
 class Polls(TestCase):
-    def test_every_api(self):
-        for api, outcome in itertools.product(APIS, ("SUCCEEDED", "FAILED")):
-            with self.subTest(api=api, outcome=outcome):
-                job = Job(api)
-                body = job.done if outcome == "SUCCEEDED" else job.failed
-                asked = job.end(body)
-                self.assertEqual((job.status, job.poll(), asked), (outcome, (200, body), []))
-
     def test_another_client_gets_nothing(self):
         job = Job("openai")
         job.end(job.done)

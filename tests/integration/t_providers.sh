@@ -2,7 +2,6 @@
 # t_providers.sh - holds the provider files against what is said of them: each
 # is installed, has its row in doc/PROVIDERS.md with its own words about how it
 # was tried, and has answers to be tested with.
-# Replicate and fal have a mock.
 set -u
 dir=${srcdir:-.}
 bad=0
@@ -22,8 +21,7 @@ for file in "$dir"/etc/providers.d/*.conf; do
 	    say "doc/PROVIDERS.md: $name is not in the column \"$tried\""
 	grep -q "etc/providers.d/$name.conf" "$dir/etc/local.mk" ||
 	    say "etc/local.mk: $name.conf is not there"
-	[ "$name" = fal ] || [ "$name" = replicate ] ||
-	    [ -s "$dir/tests/lib/vendors/$name.txt" ] ||
+	[ -s "$dir/tests/lib/vendors/$name.txt" ] ||
 	    say "tests/lib/vendors: no answers of $name"
 done
 # shellcheck disable=SC2013 # names have no blanks

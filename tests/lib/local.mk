@@ -112,6 +112,7 @@ EXTRA_DIST += \
 	tests/lib/mocks/own_api_vendor.py \
 	tests/lib/mocks/rate_limited_vendor.py \
 	tests/lib/mocks/real_name_vendors.py \
+	tests/lib/mocks/sample_vendor.py \
 	tests/lib/mocks/server.py \
 	tests/lib/mocks/takes_vendor.py \
 	tests/lib/mocks/text_vendor.py \

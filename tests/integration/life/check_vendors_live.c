@@ -20,7 +20,7 @@
 static struct vendor		*vendors;
 static size_t			 nvendors;
 static struct rawd		 rawd;
-static struct rawd_script	 scripts[160];
+static struct rawd_script	 scripts[320];
 static size_t			 nscripts;
 
 static void
@@ -117,14 +117,15 @@ write_conf(void)
 	    0600);
 	for (v = vendors; v < vendors + nvendors; v++)
 		if (vendor_find(v, 0, "life", "") != NULL)
-			text = rig_printf("%sprovider %s {\n"
+			text = rig_printf("%sprovider x_%s { like = %s\n"
 			    "  base = \"http://127.0.0.1:%d/%s/api\"\n"
 			    "  hosts = {\"127.0.0.1:%d\"} key = shared\n"
 			    "  poll { id = {} interval = 0.02 "
 			    "interval_max = 0.1 }\n"
 			    "  find { retry_for = 1 } %s\n}\n"
-			    "kind %s { provider = %s model = \"%s\" }\n",
-			    text, v->name, rawd.port, v->name, rawd.port,
+			    "kind %s { provider = x_%s model = \"%s\" }\n",
+			    text, v->name, v->name,
+			    rawd.port, v->name, rawd.port,
 			    vendor_given(v, "conf"), v->name, v->name,
 			    vendor_given(v, "model"));
 	rig->kinds = text;
