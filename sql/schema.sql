@@ -563,6 +563,7 @@ CREATE TABLE list_price (
 	rules text[] NOT NULL,
 	source integer NOT NULL DEFAULT 1,
 	place integer NOT NULL DEFAULT 0,
+	changed_at timestamp with time zone NOT NULL DEFAULT '-infinity'::timestamp with time zone,
 	PRIMARY KEY (provider, model, source)
 );
 

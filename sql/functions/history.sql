@@ -416,7 +416,7 @@ BEGIN
 	-- The reservation was lost with the mark, but budgets must count the request.
 	UPDATE payonce.generation_task t SET (cost_estimated, currency) = (
 		SELECT e.cost, coalesce(e.currency, t.currency)
-		  FROM payonce.estimate(t.kind, nullif(t.input, '{}'), t.model) e)
+		  FROM payonce.base_estimate(t.kind, nullif(t.input, '{}'), t.model) e)
 	 WHERE t.id = ANY (v_ids) AND t.cost_estimated IS NULL;
 	UPDATE payonce.generation_task t SET status = 'PENDING'
 	 WHERE t.id = ANY (v_ids) AND t.status = 'WAITING';

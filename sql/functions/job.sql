@@ -334,6 +334,37 @@ BEGIN
 	    '"\\u0070ayonce-', 'g'), v_tag, '');
 END $$;
 
+CREATE OR REPLACE FUNCTION payonce.check_step_count(p_steps jsonb) RETURNS void
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF (SELECT count(*) FROM jsonb_object_keys(p_steps)) > 1000 THEN
+		RAISE EXCEPTION 'payonce: a job has at most 1000 steps'
+		    USING ERRCODE = 'program_limit_exceeded';
+	END IF;
+END $$;
+
+-- Raises an error unless this has the outer form of a job.
+CREATE OR REPLACE FUNCTION payonce.check_job(p_job jsonb) RETURNS void
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_steps	jsonb := p_job->'steps';
+BEGIN
+	IF jsonb_typeof(v_steps) IS DISTINCT FROM 'object' OR v_steps = '{}'
+	    OR p_job - 'steps' <> '{}' THEN
+		RAISE EXCEPTION 'payonce: a job must be an object with one '
+		    'member, "steps", and that an object with a member for '
+		    'each step'
+		    USING ERRCODE = 'invalid_parameter_value',
+		    HINT = 'such as {"steps": {"still": {"kind": "image", '
+			'"input": {"prompt": "a red fox"}}}}';
+	END IF;
+	PERFORM payonce.check_step_count(v_steps);
+END $$;
+
 -- check_step() refuses what can never run, and returns the steps that this one
 -- waits for: those of "after" first, since a local program gets its files in
 -- that order.
@@ -498,10 +529,7 @@ DECLARE
 	v_message	text;
 	v_hint		text;
 BEGIN
-	IF (SELECT count(*) FROM jsonb_object_keys(v_steps)) > 1000 THEN
-		RAISE EXCEPTION 'payonce: a job has at most 1000 steps'
-		    USING ERRCODE = 'program_limit_exceeded';
-	END IF;
+	PERFORM payonce.check_step_count(v_steps);
 	SELECT s.key INTO v_name FROM json_each(p_steps) s
 	 GROUP BY s.key HAVING count(*) > 1;
 	IF FOUND THEN
@@ -677,19 +705,10 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	v_steps	jsonb := job->'steps';
 	v_job	bigint;
 	v_ids	bigint[];
 BEGIN
-	IF jsonb_typeof(v_steps) IS DISTINCT FROM 'object' OR v_steps = '{}'
-	    OR job::jsonb - 'steps' <> '{}' THEN
-		RAISE EXCEPTION 'payonce: a job must be an object with one '
-		    'member, "steps", and that an object with a member for '
-		    'each step'
-		    USING ERRCODE = 'invalid_parameter_value',
-		    HINT = 'such as {"steps": {"still": {"kind": "image", '
-			'"input": {"prompt": "a red fox"}}}}';
-	END IF;
+	PERFORM payonce.check_job(job::jsonb);
 	v_job := payonce.lock_job(dedupe_key);
 	IF (SELECT bool_and(t.customer <> nullif(enqueue_job_json.customer, ''))
 	    FROM payonce.generation_task t

@@ -84,7 +84,7 @@ BEGIN
 		RETURN false;
 	END IF;
 	SELECT p.cost / 2 AS cost, p.currency INTO e FROM payonce.generation_task t,
-	       payonce.estimate(t.kind, t.input, t.model) p WHERE t.id = v_ids[1];
+	       payonce.base_estimate(t.kind, t.input, t.model) p WHERE t.id = v_ids[1];
 	-- The host's lease is checked last, since the budgets may have taken long.
 	UPDATE payonce.generation_task t
 	   SET submit_started_at = clock_timestamp(), mark_token = t.lease_token,

@@ -9,7 +9,7 @@ TEST_HELPERS += tests/money/list_costs
 # With two targets, this adds to automake's rule instead of replacing it.
 tests/money/t_money.py.log tests/money/t_money.py.trs: tests/money/list_costs
 tests_money_list_costs_LDADD = $(LIBS_CONFIG) $(LIBS_PROVIDER) $(LIBS_COMMON)
-CI_TESTS += tests/money/t_corrections.py
+CI_TESTS += tests/money/t_corrections.py tests/money/t_estimates.py
 
 EXTRA_DIST += \
 	tests/money/history.sql \
@@ -19,6 +19,7 @@ EXTRA_DIST += \
 	tests/money/t_bills.py \
 	tests/money/t_content.py \
 	tests/money/t_corrections.py \
+	tests/money/t_estimates.py \
 	tests/money/t_fees.py \
 	tests/money/t_guesses.py \
 	tests/money/t_history.py \

@@ -36,13 +36,19 @@ BEGIN
 			   AND lower(k.model) = l.model))
 	)
 	-- ON CONFLICT alone would lock the unchanged rows, which writes WAL.
-	INSERT INTO payonce.list_price (provider, model, rules, source, place)
-	SELECT * FROM listed
-	EXCEPT
-	SELECT l.provider, l.model, l.rules, l.source, l.place
-	  FROM payonce.list_price l
+	INSERT INTO payonce.list_price AS o (provider, model, rules, source, place, changed_at)
+	SELECT n.*, coalesce((
+		-- A kind's model gets a copy of its entry, which is not a new price.
+		SELECT e.changed_at FROM payonce.list_entry(n.provider, n.model) e
+		 WHERE n.source < 0 AND e.rules = n.rules), clock_timestamp())
+	  FROM (SELECT * FROM listed
+		EXCEPT
+		SELECT l.provider, l.model, l.rules, l.source, l.place
+		  FROM payonce.list_price l) n
 	ON CONFLICT (provider, model, source) DO UPDATE
-	   SET rules = EXCLUDED.rules, place = EXCLUDED.place;
+	   SET rules = EXCLUDED.rules, place = EXCLUDED.place,
+	       changed_at = CASE WHEN o.rules = EXCLUDED.rules THEN o.changed_at
+		ELSE clock_timestamp() END;
 END $$;
 
 -- As provider/price/formula.c, for estimates before a worker has seen the task.
@@ -156,32 +162,32 @@ BEGIN
 	   AND (n = 1 OR substr(p_model, n - 1, 1) IN ('.', '/')));
 END $$;
 
--- The lines of a model's entry, last first.
-CREATE OR REPLACE FUNCTION payonce.list_rules(p_provider text, p_model text)
-RETURNS text[] LANGUAGE plpgsql STABLE SECURITY DEFINER
+-- The lines of a model's entry, last first, and when they last changed.
+CREATE OR REPLACE FUNCTION payonce.list_entry(p_provider text, p_model text,
+    OUT rules text[], OUT changed_at timestamptz)
+LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
 	v_model	text COLLATE "C";
-	v_rules	text[];
 BEGIN
-	SELECT l.rules INTO v_rules FROM payonce.list_price l
+	SELECT l.rules, l.changed_at INTO rules, changed_at FROM payonce.list_price l
 	 WHERE l.provider = p_provider AND l.model = lower(p_model)
 	   AND l.source < 0;
 	IF NOT FOUND THEN
 		v_model := regexp_replace(lower(p_model), '^models/', '');
-		SELECT m.rules INTO v_rules FROM (
+		SELECT m.rules, m.changed_at INTO rules, changed_at FROM (
 			SELECT l.*, payonce.model_match(l.model, v_model) AS match
 			  FROM payonce.list_price l
 			 WHERE l.provider = p_provider AND l.source >= 0
 			   AND strpos(v_model, btrim(l.model, '*')) > 0 OFFSET 0) m
 		 WHERE m.match > 0 ORDER BY m.source, m.match DESC, m.place LIMIT 1;
 	END IF;
-	RETURN coalesce(v_rules, '{}');
+	rules := coalesce(rules, '{}');
 END $$;
 
--- In USD.  is_firm: the request determines the amount.
-CREATE OR REPLACE FUNCTION payonce.list_estimate(p_provider text, p_model text,
+-- What these lines give for an input, in USD.  is_firm: the request determines the amount.
+CREATE OR REPLACE FUNCTION payonce.rules_estimate(p_rules text[],
     p_input jsonb, OUT cost numeric, OUT is_firm boolean)
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -193,10 +199,7 @@ DECLARE
 	v_value	text;
 	v_given	text;
 BEGIN
-	IF p_provider IS NULL THEN
-		RETURN;
-	END IF;
-	FOREACH v_line IN ARRAY payonce.list_rules(p_provider, p_model) LOOP
+	FOREACH v_line IN ARRAY p_rules LOOP
 		FOREACH v_word IN ARRAY string_to_array(v_line, ' ') LOOP
 			v_key := split_part(v_word, '=', 1);
 			v_value := substr(v_word, length(v_key) + 2);
@@ -226,6 +229,23 @@ BEGIN
 			END IF;
 		END LOOP;
 	END LOOP;
+END $$;
+
+-- The same for a model's entry.
+CREATE OR REPLACE FUNCTION payonce.list_estimate(p_provider text, p_model text,
+    p_input jsonb, OUT cost numeric, OUT is_firm boolean)
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v	record;
+BEGIN
+	IF p_provider IS NULL THEN
+		RETURN;
+	END IF;
+	v := payonce.rules_estimate((payonce.list_entry(p_provider, p_model)).rules, p_input);
+	cost := v.cost;
+	is_firm := v.is_firm;
 END $$;
 
 -- The list's amount for a task whose worker evaluated no formula.  That of a

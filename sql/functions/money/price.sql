@@ -49,8 +49,9 @@ BEGIN
 	   ORDER BY a.began_at DESC LIMIT 1);
 END $$;
 
--- price_of() for a task that has not been ordered.
-CREATE OR REPLACE FUNCTION payonce.estimate(kind text, input jsonb DEFAULT NULL,
+-- price_of() for a task that has not been ordered.  Reservations, restores and standing
+-- decisions use this; people are shown estimate().
+CREATE OR REPLACE FUNCTION payonce.base_estimate(kind text, input jsonb DEFAULT NULL,
     model text DEFAULT NULL, OUT cost numeric, OUT currency text,
     OUT based_on text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER

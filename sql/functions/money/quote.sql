@@ -93,6 +93,22 @@ BEGIN
 	     ORDER BY r.rank, count(*) DESC LIMIT 1);
 END $$;
 
+-- A task's bill without the discount of a vendor batch.
+CREATE OR REPLACE FUNCTION payonce.full_price(p_bill numeric, p_task bigint, p_kind text,
+    p_marked_at timestamptz) RETURNS numeric
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+BEGIN
+	IF EXISTS (SELECT FROM payonce.vendor_batch v
+	    JOIN payonce.generation_task c ON c.id = v.carrier
+	   WHERE v.carrier > p_task AND v.kind = p_kind AND p_task = ANY (v.tasks)
+	     AND (c.finished_at < p_marked_at) IS NOT TRUE) THEN
+		RETURN 2 * p_bill;
+	END IF;
+	RETURN p_bill;
+END $$;
+
 -- The means of the sample, at full price:
 --   cost, size     the bill and input_size()
 --   lacks_fee      a cost in the sample is only its priced part (missing_fee.sql)
@@ -101,6 +117,7 @@ END $$;
 --   tokens         of an answer; "longest" is their maximum, and "allowed" their limit
 --   rate_in, rate_out   the prices of a token
 --   long_rates     [size, rate_in, rate_out] for inputs above each size, largest first
+--   scale          formula_scale(), unless the bills are the job's own
 CREATE OR REPLACE FUNCTION payonce.quote_basis(p_kind text, p_model text, p_job bigint)
 RETURNS jsonb
 LANGUAGE plpgsql STABLE SECURITY DEFINER
@@ -112,16 +129,13 @@ DECLARE
 	v_ids	bigint[] := payonce.quote_sample(p_kind, v_model, p_job);
 	r	record := payonce.token_rates(k.provider, v_model);
 	s	record;
+	v_scale	jsonb;
 BEGIN
 	SELECT count(*) AS bills, coalesce(min(t.currency), 'USD') AS currency,
 	    bool_or(t.job_id = p_job) AS is_own,
 	    nullif(bool_or(t.cost_actual IS NULL), false) AS lacks_fee,
-	    avg(coalesce(t.cost_actual, t.cost_partial) * CASE WHEN EXISTS (
-	      SELECT FROM payonce.vendor_batch v
-		JOIN payonce.generation_task c ON c.id = v.carrier
-	       WHERE v.carrier > t.id AND v.kind = t.kind AND t.id = ANY (v.tasks)
-		 AND (c.finished_at < t.submit_started_at) IS NOT TRUE)
-		THEN 2 ELSE 1 END) AS cost,
+	    avg(payonce.full_price(coalesce(t.cost_actual, t.cost_partial), t.id, t.kind,
+		t.submit_started_at)) AS cost,
 	    greatest(1, avg(payonce.input_size(t.input))) AS size,
 	    nullif(avg(coalesce(payonce.document_size(t.input), 0)), 0) AS documents,
 	    avg(CASE WHEN r.rate_in IS NULL
@@ -135,10 +149,13 @@ BEGIN
 		r.rate_in := s.cost / nullif(s.tokens_in + 4 * s.tokens, 0);
 		r.rate_out := 4 * r.rate_in;
 	END IF;
-	RETURN jsonb_strip_nulls(to_jsonb(s) || to_jsonb(r)
+	IF s.listed IS NOT NULL AND s.is_own IS NOT TRUE THEN
+		v_scale := payonce.formula_scale(p_kind, v_model);
+	END IF;
+	RETURN jsonb_strip_nulls(to_jsonb(s) || to_jsonb(r) || jsonb_build_object('scale', v_scale)
 	    || jsonb_build_object('provider', k.provider, 'model', v_model, 'long_rates', (
 		SELECT jsonb_agg(m::numeric[] ORDER BY m[1]::numeric DESC)
-		  FROM unnest(payonce.list_rules(k.provider, v_model)) line,
+		  FROM unnest((payonce.list_entry(k.provider, v_model)).rules) line,
 		       regexp_match(line, '^above=(\d+) tokens=(.+),(.+)') m
 		 WHERE m IS NOT NULL AND s.currency = 'USD')));
 END $$;
@@ -212,7 +229,7 @@ BEGIN
 			cost := v_mean * payonce.document_size(p_input) / (b->'documents')::numeric;
 		ELSIF b ? 'rate_in' THEN
 			cost := payonce.token_quote(p_input, b);
-		ELSIF b ? 'listed' THEN
+		ELSIF b ? 'listed' AND NOT b ? 'scale' THEN
 			-- A firm list price yields only to the job's own bills.
 			SELECT v_mean * l.cost / (b->'listed')::numeric INTO cost
 			  FROM payonce.list_estimate(b->>'provider', b->>'model', p_input) l
@@ -227,7 +244,8 @@ BEGIN
 		    CASE WHEN b ? 'lacks_fee' THEN ', without a fee that has no price' END);
 		RETURN;
 	END IF;
-	SELECT * INTO cost, currency, based_on FROM payonce.estimate(p_kind, p_input, p_model);
+	SELECT * INTO cost, currency, based_on
+	  FROM payonce.scaled_estimate(p_kind, p_input, p_model, b->'scale');
 	-- An average may be that of shorter inputs, and the list overlooks attachments.
 	IF based_on <> 'payonce.conf' AND currency = 'USD' AND b ? 'rate_in' THEN
 		cost := greatest(cost, payonce.input_size(p_input) * (b->'rate_in')::numeric);

@@ -1,0 +1,182 @@
+"""The price that an application shows, at a vendor whose bills differ from its formula.
+
+The tests act as a supervisor.  Each test is one transaction, which is rolled back.
+"""
+
+import json
+import os
+import subprocess
+import unittest
+
+from harness import testcase
+from harness.postgres import Refused, Session
+from harness.testcase import TestCase
+
+
+def setUpModule():
+    global db
+    Session(os.environ["PAYONCE_TEST_PG"] + " dbname=postgres").execute("CREATE DATABASE estimates")
+    db = Session(os.environ["PAYONCE_TEST_PG"] + " dbname=estimates")
+    subprocess.run(["./payonce", "-d", db.conninfo, "migrate"], check=True, stdout=subprocess.DEVNULL)
+    db.execute((testcase.LIB / "claim.sql").read_text())
+    db.execute("""INSERT INTO payonce.kind (kind, provider, model, estimate, currency, by_host) VALUES
+        ('clip', 'p', 'm', NULL, NULL, 'a'), ('voice', 'p', 'v', 0.02, 'USD', 'a'), ('euro', 'p', 'e', 1, 'EUR', 'a'),
+        ('unpriced', 'p', 'u', NULL, NULL, 'a'), ('render', NULL, NULL, NULL, NULL, 'a')""")
+    claim()
+
+
+def claim():
+    return db.rows("SELECT id, lease_token AS token FROM test.claim('a', '{clip}', '{p}', '{m}', '{1}', 3600, false)")
+
+
+def price(rules, *others):
+    db.execute("SELECT payonce.store_prices(%s)", {"p": [None, *others, ["m", "9999", rules, 0, 1]]})
+
+
+def buy(seconds, bill, op="done", tariff="t", is_canceled=False):
+    """The vendor's quote has nothing to do with its bill."""
+    task = db.execute("SELECT payonce.enqueue('clip', %s)", {"seconds": seconds})
+    (lease,) = claim()
+    mark = {"op": "mark", "cost": 7, "currency": "USD", "is_quoted": True, "tariff": tariff}
+    end = {"op": op, "cost": bill, "currency": "USD", "reason": "failed_by_provider"}
+    assert db.rows("SELECT FROM payonce.write('a', %s)", json.dumps([lease | mark]))
+    if is_canceled:
+        db.execute("SELECT payonce.cancel(%s)", task)
+    if op == "done":
+        end["result"] = "{}"
+    assert db.rows("SELECT FROM payonce.write('a', %s)", json.dumps([lease | end]))
+
+
+def buy_three(rate, **more):
+    for seconds in 4, 5, 6:
+        buy(seconds, round(seconds * rate, 6), **more)
+
+
+def job(**steps):
+    return db.rows("SELECT * FROM payonce.estimate_job(%s)", {"steps": steps})[0]
+
+
+def clip(seconds):
+    return {"kind": "clip", "input": {"seconds": seconds}}
+
+
+class Case(TestCase):
+    def setUp(self):
+        db.execute("BEGIN")
+        self.addCleanup(db.execute, "ROLLBACK")
+        price("cost=0.08*/seconds")
+
+    def shown(self, seconds):
+        """quote() serves --dry-run and the task API."""
+        (estimate,) = db.rows("SELECT * FROM payonce.estimate('clip', %s)", {"seconds": seconds})
+        self.assertEqual(db.rows("SELECT * FROM payonce.quote('clip', %s, NULL)", {"seconds": seconds}), [estimate])
+        self.assertEqual(job(one=clip(seconds))["cost"], estimate["cost"])
+        return estimate["cost"], estimate["based_on"]
+
+
+class Scaling(Case):
+    def test_the_third_bill_raises_it(self):
+        for _ in range(3):
+            self.assertEqual(self.shown(10), (0.8, "the price list"))
+            buy(5, 0.6)
+        self.assertEqual(self.shown(10), (1.2, "the price list, raised by 50 % to match 3 bills"))
+        self.assertEqual(self.shown(2)[0], 0.24)
+
+    def test_lower_bills_lower_it(self):
+        buy_three(0.064)
+        self.assertEqual(self.shown(10), (0.64, "the price list, lowered by 20 % to match 3 bills"))
+
+    def test_an_approximate_formula(self):
+        price("about=0.08*/seconds")
+        buy_three(0.12)
+        db.execute("SELECT payonce.add_up_spend()")
+        self.assertEqual(self.shown(20)[0], 2.4)
+
+    def test_true_prices_stay_despite_an_outlier(self):
+        buy_three(0.08)
+        buy(1, 30)
+        self.assertEqual(self.shown(10), (0.8, "the price list"))
+
+    def test_failures_and_canceled_requests_do_not_count(self):
+        buy_three(0.12)
+        buy_three(0, op="fail")
+        buy_three(0.01, op="fail", is_canceled=True)
+        buy_three(0.01, is_canceled=True)
+        self.assertEqual(self.shown(10), (1.2, "the price list, raised by 50 % to match 3 bills"))
+
+    def test_a_new_price_starts_afresh(self):
+        buy_three(0.08)
+        price("cost=0.2*/seconds")
+        self.assertEqual(self.shown(10), (2, "the price list"))
+        buy_three(0.3)
+        self.assertEqual(self.shown(10)[0], 3)
+
+    def test_a_dated_price_starts_afresh(self):
+        today = db.execute("SELECT (now() AT TIME ZONE 'UTC')::date")
+        price(f"cost=0.08*/seconds\nfrom={today} cost=0.2*/seconds")
+        buy_three(0.08)
+        db.execute("""UPDATE payonce.list_price SET changed_at = '-infinity';
+            UPDATE payonce.generation_task SET submit_started_at = now() - interval '2 days'""")
+        self.assertEqual(self.shown(10), (2, "the price list"))
+
+    def test_bills_that_were_read_by_other_settings_do_not_count(self):
+        buy_three(8)
+        buy(5, 0.4, tariff="with the right scale")
+        self.assertEqual(self.shown(10), (0.8, "the price list"))
+
+    def test_a_reload_with_the_same_price_keeps_the_bills(self):
+        buy_three(0.12)
+        price("cost=0.08*/seconds", ["other", "9999", "cost=1", 0, 2], ["m", "9999", "cost=0.08*/seconds", -1, 0])
+        self.assertEqual(self.shown(10)[0], 1.2)
+
+    def test_a_kinds_estimate_stays(self):
+        db.execute("UPDATE payonce.kind SET estimate = 0.5 WHERE kind = 'clip'")
+        buy_three(0.12)
+        self.assertEqual(self.shown(10), (0.5, "payonce.conf"))
+
+    def test_text_stays(self):
+        price("tokens=0.001,0.002")
+        before = job(one=clip(10))
+        buy_three(0.12)
+        self.assertEqual(job(one=clip(10)), before)
+
+    def test_standing_decisions_and_restores_keep_the_formula(self):
+        buy_three(0.064)
+        task = db.execute("SELECT payonce.enqueue('clip', %s)", {"seconds": 10})
+        row = "FROM payonce.generation_task t WHERE id = %s"
+        self.assertEqual(db.execute(f"SELECT (payonce.resend_price(t)).cost {row}", task), "0.8")
+        db.execute("SELECT payonce.recollect('a', ARRAY[%s::bigint], '{1}', '{sent}', '{0}')", task)
+        self.assertEqual(db.execute(f"SELECT cost_estimated {row}", task), "0.8")
+
+
+class Jobs(Case):
+    def test_an_application_sums_the_paid_steps(self):
+        buy_three(0.11)
+        db.execute("SET LOCAL ROLE payonce_app")
+        based_on = "clip: the price list, raised by 37.5 % to match 3 bills; voice: payonce.conf"
+        self.assertEqual(
+            job(a=clip(10), b=clip(2), voice={"kind": "voice"}, film={"kind": "render", "after": ["a", "b"]}),
+            {"cost": 1.34, "currency": "USD", "based_on": based_on},
+        )
+        self.assertEqual(job(film={"kind": "render"})["cost"], 0)
+
+    def test_a_partial_sum_is_no_price(self):
+        for step, why in (
+            ({"kind": "unpriced"}, "step b has no price"),
+            (clip(1) | {"model": "other"}, "step b has no price"),
+            ({"kind": "mistyped"}, "step b has no known kind"),
+            (7, "step b has no known kind"),
+            ({"kind": "euro"}, "the steps are priced in EUR and USD"),
+        ):
+            self.assertEqual(job(a=clip(10), b=step), {"cost": None, "currency": None, "based_on": why})
+
+    def test_steps_alone_are_no_job(self):
+        self.assertRaisesRegex(Refused, '22023.*"steps"', db.execute, "SELECT payonce.estimate_job(%s)", {"a": clip(1)})
+
+    def test_too_many_steps(self):
+        self.assertRaisesRegex(Refused, "54000", job, **{f"s{n}": clip(1) for n in range(1001)})
+
+
+if __name__ == "__main__":
+    testcase.restart_under("with-pg")
+    unittest.main()
