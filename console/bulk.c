@@ -21,7 +21,9 @@ static const char	chosen_sql[] =
     "payonce.generation_task WHERE id = ANY (string_to_array(btrim($1), ' ')"
     "::bigint[] || ARRAY(SELECT task_id FROM payonce.job_task WHERE job_id = "
     "$2 AND status NOT IN ('SUCCEEDED', 'OUTCOME_UNKNOWN') AND (status IN "
-    "('FAILED', 'CANCELED')) = ($3 = 'retry')))";
+    "('FAILED', 'CANCELED')) = ($3 = 'retry')) || ARRAY(SELECT "
+    "payonce.open_tasks($2) WHERE $3 = 'cancel' AND NOT EXISTS (SELECT FROM "
+    "payonce.batch_task WHERE job_id = $2)))";
 
 static const char	retry_sql[] =
     "SELECT * FROM payonce.retry_tasks($1::bigint[], $2, $3)";

@@ -149,16 +149,43 @@ group_buttons(struct page *p, unsigned int steps)
 		    "anyway</button></p></details>");
 }
 
+/* A task's checkbox and description.  An unwanted task is not preselected. */
+static void
+put_choice(struct page *p, const PGresult *res, int row)
+{
+	const char	*id = db_text(res, row, "id");
+	const char	*customer = db_text(res, row, "customer");
+	const char	*unwanted = db_text(res, row, "unwanted");
+	char		 rows[ROWS_TEXT];
+
+	words_batch_rows(res, row, rows);
+	html_put(p, "<td class=\"time\"><label><input type=\"checkbox\" name="
+	    "\"id\" value=\"%s\"%s> </label><a href=\"/task/%s\">#%s</a></td>",
+	    id, unwanted == NULL ? " checked" : "", id, id);
+	html_put(p, "<td class=\"what\">%s",
+	    rows[0] != '\0' ? rows : db_text(res, row, "input"));
+	if (customer != NULL)
+		html_put(p, "<br><span class=\"dim\">Customer: %s</span>",
+		    customer);
+	if (unwanted != NULL)
+		html_put(p, "<br><b class=\"status parked\">It was %s, so its "
+		    "result is no longer needed.</b>", unwanted);
+	html_put(p, "</td>");
+}
+
 static void
 group_rows(struct page *p, const PGresult *res, int row, int count,
     bool has_field)
 {
 	const char	*id, *request;
-	char		 rows[ROWS_TEXT];
+	bool		 is_open = count <= FEW;
 	int		 i;
 
+	/* A closed list would hide that some tasks are not selected. */
+	for (i = row; i < row + count; i++)
+		is_open |= db_text(res, i, "unwanted") != NULL;
 	/* few are open from the start: their ids are wanted */
-	html_put(p, count <= FEW ? "<details open data-open>" : "<details>");
+	html_put(p, is_open ? "<details open data-open>" : "<details>");
 	html_put(p, "<summary>%d task%s</summary><div class="
 	    "\"stack\"><table><thead><tr><th>Task</th><th>What</th><th>Sent"
 	    "</th><th>Request at the provider</th><th class=\"n\">Cost</th>"
@@ -166,12 +193,9 @@ group_rows(struct page *p, const PGresult *res, int row, int count,
 	for (i = row; i < row + count; i++) {
 		id = db_text(res, i, "id");
 		request = db_text(res, i, "request_id");
-		words_batch_rows(res, i, rows);
-		html_put(p, "<tr><td><label><input type=\"checkbox\" name="
-		    "\"id\" value=\"%s\" checked> </label><a href=\"/task/%s"
-		    "\">#%s</a></td><td>%s</td><td>%s</td><td>", id, id, id,
-		    rows[0] != '\0' ? rows : db_text(res, i, "input"),
-		    db_text(res, i, "sent"));
+		html_put(p, "<tr>");
+		put_choice(p, res, i);
+		html_put(p, "<td>%s</td><td>", db_text(res, i, "sent"));
 		if (!has_field)
 			html_put(p, "%s", request);
 		else

@@ -54,7 +54,7 @@ GRANT EXECUTE ON FUNCTION
     -- for a trial of enqueue()
     payonce.budgets_of(payonce.generation_task),
     payonce.set_customer_limit,
-    payonce.cancel(bigint)
+    payonce.cancel(bigint), payonce.cancel_job
     TO payonce_app, payonce_operator;
 
 GRANT EXECUTE ON FUNCTION
@@ -113,7 +113,8 @@ GRANT EXECUTE ON FUNCTION payonce.batch_owner, payonce.is_batch_row,
 GRANT EXECUTE ON FUNCTION payonce.request_rechecks, payonce.request_job_rechecks
     TO payonce_app, payonce_operator;
 GRANT EXECUTE ON FUNCTION payonce.is_rechecking, payonce.task_cause, payonce.has_free_step,
-    payonce.causes_of, payonce.deciding_tasks, payonce.parked_plan
+    payonce.causes_of, payonce.deciding_tasks, payonce.parked_plan, payonce.unwanted,
+    payonce.job_status, payonce.combined_status, payonce.open_tasks
     TO payonce_app, payonce_supervisor, payonce_operator, payonce_reader;
 GRANT EXECUTE ON FUNCTION payonce.batch_half_price, payonce.batch_repriced
     TO payonce_app, payonce_operator;
@@ -172,6 +173,7 @@ BEGIN
 	GRANT USAGE ON SCHEMA payonce TO payonce_decider;
 	GRANT SELECT ON payonce.parked TO payonce_decider;
 	GRANT EXECUTE ON FUNCTION payonce.resolve, payonce.request_rechecks, payonce.is_rechecking,
-	    payonce.silent_sender, payonce.carrier_of, payonce.task_cause, payonce.has_free_step
+	    payonce.silent_sender, payonce.carrier_of, payonce.task_cause, payonce.has_free_step,
+	    payonce.unwanted
 	    TO payonce_decider;
 END $$;

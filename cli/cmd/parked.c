@@ -139,7 +139,11 @@ parked_table(struct cli *cli, const PGresult *res, int row, int count)
 		    "kind")));
 		table_cell(t, COLOUR_NONE, db_text(res, i, "provider"));
 		table_cell(t, COLOUR_NONE, db_text(res, i, "model"));
-		table_cell(t, COLOUR_NONE, db_text(res, i, "reason"));
+		if (db_text(res, i, "unwanted") != NULL)
+			table_cellf(t, COLOUR_YELLOW, "%s; %s", db_text(res, i,
+			    "unwanted"), db_text(res, i, "reason"));
+		else
+			table_cell(t, COLOUR_NONE, db_text(res, i, "reason"));
 		table_cell(t, COLOUR_NONE, db_text(res, i, "marked_text"));
 		table_cellf(t, COLOUR_NONE, "%s%s", billed == NULL &&
 		    money[0] != '\0' ? "~" : "", money);

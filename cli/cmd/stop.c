@@ -19,21 +19,18 @@ static const char	told_sql[] =
     "t.last_error FROM payonce.generation_task t WHERE t.id = $1::bigint";
 
 #define CANCEL_SQL(tasks) \
-    "SELECT t.id, payonce.cancel(t.id) AS answer, NULL AS text_only, " \
+    "SELECT t.id, t.answer, NULL AS text_only, " \
     "(SELECT max(e.id) FROM payonce.task_event e WHERE e.task_id = t.id) " \
     "AS last_event, (SELECT coalesce(payonce.carrier_of(g), CASE WHEN " \
     "payonce.is_carrier(g.provider) THEN g.id END) FROM " \
     "payonce.generation_task g WHERE g.id = t.id) AS carrier FROM (" tasks ") t"
 
-static const char	cancel_sql[] = CANCEL_SQL("SELECT $1::bigint AS id");
+static const char	cancel_sql[] = CANCEL_SQL(
+    "SELECT $1::bigint AS id, payonce.cancel($1::bigint) AS answer");
 
-/*
- * The last step first: a step that still waits when the one before it is
- * canceled ends with that one, and would be told here as ended already.
- */
 static const char	cancel_job_sql[] = CANCEL_SQL(
-    "SELECT id FROM payonce.generation_task WHERE job_id = $1::bigint "
-    "AND status NOT IN ('SUCCEEDED', 'FAILED', 'CANCELED') ORDER BY id DESC");
+    "SELECT task_id AS id, answer FROM payonce.cancel_job($1::bigint) "
+    "WHERE answer <> 'ended'");
 
 bool
 kind_is_served(struct cli *cli, const char *kind)

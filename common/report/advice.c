@@ -275,7 +275,8 @@ advise_all(const struct advice *a)
 	const char		*carrier = db_text(a->res, a->row, "carrier");
 	const struct cause	*c = cause_find(db_text(a->res, a->row,
 				    "cause"));
-	const unsigned int	 steps = cause_steps(a->cli->conf, a->res,
+	const char		*unwanted = db_text(a->res, a->row, "unwanted");
+	unsigned int		 steps = cause_steps(a->cli->conf, a->res,
 				    a->row);
 	const bool		 is_private = a->cli->command != NULL &&
 				    text_is_same(common_text(a, "has_command"),
@@ -285,6 +286,12 @@ advise_all(const struct advice *a)
 		sayf(a, "Its vendor batch decides for it:");
 		print_command(a, "show", carrier, NULL, NULL);
 		return;
+	}
+	if (unwanted != NULL) {
+		sayf(a, "%s %s, so no standing decision sends %s again.",
+		    a->count > 1 ? "They were" : "It was", unwanted,
+		    a->count > 1 ? "them" : "it");
+		steps &= ~(PURCHASES | STEP(BUY_UNPROVEN));
 	}
 	if (c->explanation != NULL)
 		sayf(a, "%s", c->explanation);

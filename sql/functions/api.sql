@@ -218,21 +218,16 @@ CREATE OR REPLACE FUNCTION payonce.api_job_json(c payonce.api_client,
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
+DECLARE
+	v_tasks	bigint[] := payonce.api_job_tasks(c, p_id);
 BEGIN
 	RETURN (SELECT jsonb_build_object('id', p_id,
 	    'url', format('%s/jobs/%s', c.base, p_id),
-	    'status', CASE
-		WHEN bool_or(t.status IN ('PENDING', 'RUNNING', 'SUBMITTED'))
-		    THEN 'RUNNING'
-		WHEN bool_or(t.status = 'OUTCOME_UNKNOWN') THEN 'OUTCOME_UNKNOWN'
-		WHEN bool_or(t.status = 'WAITING') THEN 'RUNNING'
-		WHEN bool_or(t.status = 'FAILED') THEN 'FAILED'
-		WHEN bool_or(t.status = 'CANCELED') THEN 'CANCELED'
-		ELSE 'SUCCEEDED' END,
+	    'status', coalesce(payonce.combined_status(array_agg(t.status)), 'SUCCEEDED'),
 	    'tasks', coalesce(jsonb_agg(payonce.api_task_json(c, t.id, false)
 		ORDER BY t.id), '[]'))
 	  FROM payonce.generation_task t
-	 WHERE t.id = ANY (payonce.api_job_tasks(c, p_id)));
+	 WHERE t.id = ANY (v_tasks));
 END $$;
 
 -- An application may give its own tasks any job_id, so ownership is checked.
@@ -386,8 +381,11 @@ BEGIN
 		body := payonce.api_task_json(c, p_id, true)
 		    || jsonb_build_object('cancel', v_text);
 	WHEN 'cancelJob' THEN
-		PERFORM payonce.cancel(i)
-		   FROM unnest(payonce.api_job_tasks(c, p_id)) i;
+		PERFORM payonce.lock_steps(p_id);
+		-- Parents go first, so that the retry of one brings its dependents back.
+		PERFORM payonce.cancel(a.task_id) FROM payonce.api_task a
+		  WHERE a.task_id = ANY (ARRAY(SELECT payonce.open_tasks(p_id)))
+		    AND a.client = c.name ORDER BY a.task_id;
 	WHEN 'retryTask' THEN
 		PERFORM payonce.api_need_orders(c, ARRAY[p_id]);
 		p_id := payonce.retry(p_id, 'client ' || c.name);

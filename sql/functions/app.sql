@@ -280,7 +280,7 @@ END $$;
 -- 'canceled'; 'requested' (somebody works on it: it stops, or its provider is
 -- asked to cancel it, and its end tells whether that came in time); 'too_late'
 -- (its result is there, or it is parked); 'ended'.  The wish stays on the row,
--- so it outlives whoever has heard of it.
+-- so it outlives whoever has heard of it, and no standing decision buys a parked task.
 -- The row stays locked until the caller's transaction ends: commit soon.
 CREATE OR REPLACE FUNCTION payonce.cancel(id bigint) RETURNS text
 LANGUAGE plpgsql SECURITY DEFINER
@@ -288,7 +288,8 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 #variable_conflict use_column
 DECLARE
-	v	record;
+	v		record;
+	v_is_recorded	boolean;
 BEGIN
 	SELECT t.status, t.attempt, t.cancel_requested_at IS NOT NULL
 	    AS is_requested, t.status = 'OUTCOME_UNKNOWN'
@@ -304,19 +305,24 @@ BEGIN
 	IF v.status IN ('SUCCEEDED', 'FAILED', 'CANCELED') THEN
 		RETURN 'ended';
 	END IF;
+	IF v.status = 'OUTCOME_UNKNOWN' THEN
+		v_is_recorded := NOT payonce.is_batch_work(cancel.id);
+	ELSE
+		v_is_recorded := v.status IN ('RUNNING', 'SUBMITTED') AND NOT v.is_late;
+	END IF;
+	IF v_is_recorded AND NOT v.is_requested THEN
+		UPDATE payonce.generation_task t
+		   SET cancel_requested_at = clock_timestamp()
+		 WHERE t.id = cancel.id;
+		INSERT INTO payonce.task_event (task_id, attempt,
+		    from_status, to_status, reason)
+		VALUES (cancel.id, v.attempt, v.status, v.status,
+		    'cancel_requested');
+	END IF;
 	IF v.is_late THEN
 		RETURN 'too_late';
 	END IF;
 	IF v.status IN ('RUNNING', 'SUBMITTED') THEN
-		IF NOT v.is_requested THEN
-			UPDATE payonce.generation_task t
-			   SET cancel_requested_at = clock_timestamp()
-			 WHERE t.id = cancel.id;
-			INSERT INTO payonce.task_event (task_id, attempt,
-			    from_status, to_status, reason)
-			VALUES (cancel.id, v.attempt, v.status, v.status,
-			    'cancel_requested');
-		END IF;
 		PERFORM pg_notify('payonce_cancel', cancel.id::text);
 		RETURN 'requested';
 	END IF;

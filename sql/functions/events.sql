@@ -88,38 +88,61 @@ END $$;
 
 -- Runs at commit, one transaction at a time: of two that end a job's last
 -- tasks, the second must see the first.  A job that is retried ends again.
-CREATE OR REPLACE FUNCTION payonce.emit_job() RETURNS trigger
+-- A parked step keeps its job open unless it was replaced.
+CREATE OR REPLACE FUNCTION payonce.emit_job_end(p_job bigint, p_customer text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
 	v	record;
 BEGIN
-	IF current_setting('payonce.job_checked', true) = NEW.job_id::text THEN
-		RETURN NULL;
+	IF current_setting('payonce.job_checked', true) = p_job::text THEN
+		RETURN;
 	END IF;
 	PERFORM pg_advisory_xact_lock('payonce.job'::regclass::oid::int, 0);
 	IF EXISTS (SELECT FROM payonce.generation_task t
-	    WHERE t.job_id = NEW.job_id AND t.finished_at IS NULL) THEN
-		RETURN NULL;
+	    WHERE t.job_id = p_job AND t.finished_at IS NULL
+	      AND (t.status <> 'OUTCOME_UNKNOWN' OR NOT payonce.is_replaced_step(t.id))) THEN
+		RETURN;
 	END IF;
-	PERFORM set_config('payonce.job_checked', NEW.job_id::text, true);
+	PERFORM set_config('payonce.job_checked', p_job::text, true);
 	SELECT max(t.id) AS last,
+	    coalesce(payonce.combined_status(array_agg(DISTINCT t.status)), 'SUCCEEDED') AS status,
 	    count(*) FILTER (WHERE t.status = 'SUCCEEDED') AS succeeded,
 	    count(*) FILTER (WHERE t.status = 'FAILED') AS failed,
 	    count(*) FILTER (WHERE t.status = 'CANCELED') AS canceled INTO v
 	  FROM payonce.job_task j
 	  JOIN payonce.generation_task t ON t.id = j.task_id
-	 WHERE j.job_id = NEW.job_id;
+	 WHERE j.job_id = p_job;
 	PERFORM payonce.emit('job.ended', to_jsonb(v) - 'last'
-	    || jsonb_build_object('id', NEW.job_id, 'customer', NEW.customer,
+	    || jsonb_build_object('id', p_job, 'customer', p_customer,
 		'dedupe_key', (SELECT j.dedupe_key FROM payonce.job j
-		    WHERE j.id = NEW.job_id),
-		'status', CASE WHEN v.failed > 0 THEN 'FAILED'
-		    WHEN v.canceled > 0 THEN 'CANCELED' ELSE 'SUCCEEDED' END),
+		    WHERE j.id = p_job)),
 	    format('job %s ended: %s succeeded, %s failed, %s canceled',
-		NEW.job_id, v.succeeded, v.failed, v.canceled),
-	    format('job %s %s', NEW.job_id, v.last));
+		p_job, v.succeeded, v.failed, v.canceled),
+	    format('job %s %s', p_job, v.last));
+END $$;
+
+CREATE OR REPLACE FUNCTION payonce.emit_job() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF NEW.finished_at IS NOT NULL OR payonce.is_replaced_step(NEW.id) THEN
+		PERFORM payonce.emit_job_end(NEW.job_id, NEW.customer);
+	END IF;
+	RETURN NULL;
+END $$;
+
+-- An order may drop a parked step and add no task, so that no task's end follows.
+CREATE OR REPLACE FUNCTION payonce.emit_changed_job() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+BEGIN
+	PERFORM payonce.emit_job_end(NEW.id, t.customer) FROM payonce.generation_task t
+	  WHERE t.id = ANY (OLD.tasks) AND t.id <> ALL (NEW.tasks)
+	    AND t.parked_at IS NOT NULL LIMIT 1;
 	RETURN NULL;
 END $$;
 
@@ -136,8 +159,16 @@ CREATE CONSTRAINT TRIGGER emit_job
     AFTER UPDATE OF status ON payonce.generation_task
     DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
     WHEN (NEW.job_id IS NOT NULL AND OLD.finished_at IS NULL
-    AND NEW.finished_at IS NOT NULL AND payonce.is_subscribed('job.ended'))
+    AND coalesce(NEW.finished_at, NEW.parked_at) IS NOT NULL
+    AND payonce.is_subscribed('job.ended'))
     EXECUTE FUNCTION payonce.emit_job();
+
+DROP TRIGGER IF EXISTS emit_changed_job ON payonce.job;
+CREATE CONSTRAINT TRIGGER emit_changed_job
+    AFTER UPDATE OF tasks ON payonce.job
+    DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
+    WHEN (NOT OLD.tasks <@ NEW.tasks AND payonce.is_subscribed('job.ended'))
+    EXECUTE FUNCTION payonce.emit_changed_job();
 
 CREATE OR REPLACE FUNCTION payonce.emit_hold() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER

@@ -722,6 +722,11 @@ BEGIN
 	v_ids := ARRAY(SELECT s.task_id FROM payonce.add_steps(v_job,
 	    job->'steps', CASE WHEN dedupe_key IS NOT NULL
 	    THEN 'job ' || v_job END, customer, false) s ORDER BY 1);
+	-- Until this commits, a standing decision would still see these steps as wanted.
+	PERFORM FROM payonce.generation_task t
+	  WHERE t.id = ANY (ARRAY(SELECT unnest(j.tasks) FROM payonce.job j WHERE j.id = v_job
+		EXCEPT SELECT unnest(v_ids)))
+	    AND t.finished_at IS NULL ORDER BY t.id FOR NO KEY UPDATE;
 	UPDATE payonce.job j SET tasks = v_ids WHERE j.id = v_job;
 	PERFORM payonce.withdraw(ARRAY(SELECT t.id FROM payonce.generation_task t
 	    WHERE t.job_id = v_job AND t.step IS NOT NULL

@@ -12,8 +12,9 @@ SELECT t.id, t.kind, t.provider, t.model, t.attempt, t.reason, t.detail,
 	coalesce(payonce.carrier_of(t), t.id)) AS advice,
     c.cause, e.text AS explanation, coalesce(t.cost_actual, t.cost_estimated) AS at_risk,
     t.job_id, t.step, t.customer, payonce.has_free_step(t) AS can_recheck,
-    greatest(t.send_until, t.parked_at) AS requeue_at
-  FROM payonce.generation_task t, payonce.task_cause(t) c(cause), LATERAL (SELECT CASE
+    greatest(t.send_until, t.parked_at) AS requeue_at, u.unwanted
+  FROM payonce.generation_task t, payonce.task_cause(t) c(cause), payonce.unwanted(t) u(unwanted),
+       LATERAL (SELECT CASE
 	WHEN c.cause = 'batch_row' THEN 'It belongs to a vendor batch whose outcome is not known.'
 	WHEN c.cause = 'absent' THEN 'When it was last asked, the provider did not have the '
 	    'result. It may have billed the request all the same.'
@@ -27,5 +28,6 @@ SELECT t.id, t.kind, t.provider, t.model, t.attempt, t.reason, t.detail,
 	    WHEN c.cause IN ('lagging', 'lagging_search') THEN ' The provider lists requests '
 		'late, and may still be working on it.'
 	    WHEN c.cause IN ('match', 'ambiguous', 'pending_match') THEN ' The provider has a '
-		'request that may be this one.' ELSE '' END END) e(text)
+		'request that may be this one.' ELSE '' END END
+	|| coalesce(' It was ' || u.unwanted || ', so its result is no longer needed.', '')) e(text)
  WHERE t.status = 'OUTCOME_UNKNOWN';

@@ -212,9 +212,11 @@ BEGIN
 			WHERE p.task_id = w.id AND p.attempt = w.attempt)),
 	upd AS (
 		UPDATE payonce.generation_task t
-		   SET status = CASE WHEN t.cancel_requested_at IS NOT NULL
-			AND d.act = 'unmark' THEN 'CANCELED' ELSE d.becomes
-			END,
+		   SET status = CASE WHEN t.cancel_requested_at IS NULL
+			OR d.act <> 'unmark' THEN d.becomes
+			-- A parked task cannot become CANCELED.
+			WHEN d.was = 'OUTCOME_UNKNOWN' THEN 'FAILED'
+			ELSE 'CANCELED' END,
 		       submit_started_at = CASE
 			WHEN d.act IN ('reject', 'unmark') THEN NULL
 			ELSE coalesce(t.submit_started_at, v_now) END,

@@ -298,8 +298,12 @@ DECLARE
 	v_now		timestamptz := clock_timestamp();
 BEGIN
 	PERFORM payonce.resolve_check_arguments(action, actor, note, result, cost);
+	-- An id that was copied from a web page may have invisible characters around it.
+	request_id := regexp_replace(request_id,
+	    '^[\s\u00a0\u200b\ufeff]+|[\s\u00a0\u200b\ufeff]+$', '', 'g');
+	request_id := nullif(request_id, '');
 	v := payonce.resolve_lock(id, action, request_id, v_now);
-	v_request_id := coalesce(nullif(request_id, ''), v.remote_request_id);
+	v_request_id := coalesce(request_id, v.remote_request_id);
 	IF octet_length(v_request_id) > 1024 THEN
 		RAISE EXCEPTION 'payonce: a request id has at most 1024 bytes, '
 		    'this one %', octet_length(v_request_id)

@@ -31,7 +31,7 @@ FROM (
                 coalesce(t.input->>'prompt', t.input->>'text', t.input::text),
                 120) AS input,
             coalesce(b.amount, t.cost_actual, t.cost_estimated) AS cost,
-            t.currency,
+            t.currency, t.customer, payonce.unwanted(t),
             f.form,
             t.submit_started_at - lag(t.submit_started_at) OVER (
                 PARTITION BY t.kind, t.provider, t.reason, f.form, t.currency

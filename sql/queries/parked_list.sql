@@ -21,7 +21,7 @@ FROM (
         SELECT * FROM payonce.vendor_batch_status v
         WHERE v.carrier = t.id OFFSET 0) b ON true,
         LATERAL (
-            SELECT concat(p.cause, b.carrier,
+            SELECT concat(p.cause, p.unwanted, b.carrier,
                 t.result IS NULL, p.request_id IS NULL, t.poll_url IS NULL,
                 t.lookup_until IS NULL, p.silent_host) AS form) f
     WHERE ($1::text IS NULL OR p.kind = $1)

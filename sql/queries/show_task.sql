@@ -20,7 +20,7 @@ SELECT t.*, payonce.left_s(t),
              AND o.provider = t.provider AND o.id <> t.id
          LIMIT 20) s) AS shared_with, payonce.task_cause(t) AS cause,
     payonce.carrier_of(t) AS carrier, b.open_rows AS batch_rows,
-    b.amount AS batch_amount, NULL AS text_only, t.trace_id,
+    b.amount AS batch_amount, payonce.unwanted(t), NULL AS text_only, t.trace_id,
     @ADVICE_COLUMNS@, @COMMAND_COLUMNS@,
     (SELECT p.silent_host FROM payonce.parked p WHERE p.id = t.id) AS silent_host,
     t.remote_request_id AS request_id, t.result IS NOT NULL AS has_result,

@@ -57,6 +57,9 @@ START_TEST(cancel_of_every_state)
 			assert_row(db, task, "status IN ('RUNNING',"
 			    " 'SUBMITTED'), cancel_requested_at IS NOT NULL",
 			    "t,t");
+		else if (strstr(before, "OUTCOME_UNKNOWN") != NULL)
+			assert_row(db, task, "status, cancel_requested_at IS"
+			    " NOT NULL", "OUTCOME_UNKNOWN,t");
 		else
 			ck_assert_str_eq(before, after);
 		mem_free(before);

@@ -1,0 +1,113 @@
+-- job_state.sql - a job's status, its cancel, and the tasks that it no longer wants.
+
+-- The status of a job whose tasks have these statuses; NULL if it has no task.
+CREATE OR REPLACE FUNCTION payonce.combined_status(p_statuses payonce.task_status[])
+RETURNS text
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN CASE
+	    WHEN p_statuses && '{PENDING,RUNNING,SUBMITTED}' THEN 'RUNNING'
+	    WHEN 'OUTCOME_UNKNOWN' = ANY (p_statuses) THEN 'OUTCOME_UNKNOWN'
+	    WHEN 'WAITING' = ANY (p_statuses) THEN 'RUNNING'
+	    WHEN 'FAILED' = ANY (p_statuses) THEN 'FAILED'
+	    WHEN 'CANCELED' = ANY (p_statuses) THEN 'CANCELED'
+	    WHEN 'SUCCEEDED' = ANY (p_statuses) THEN 'SUCCEEDED' END;
+END $$;
+
+-- Replaced and retried tasks do not count.
+CREATE OR REPLACE FUNCTION payonce.job_status(id bigint) RETURNS text
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+BEGIN
+	RETURN payonce.combined_status(ARRAY(SELECT DISTINCT j.status
+	    FROM payonce.job_task j WHERE j.job_id = job_status.id));
+END $$;
+
+-- Whether this is a step that its job no longer lists.  That is not recorded on the task,
+-- because a later order may list it again.  A batch has its own rules for removed rows.
+CREATE OR REPLACE FUNCTION payonce.is_replaced_step(p_task bigint) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+BEGIN
+	IF payonce.is_batch_work(p_task) OR payonce.replaced_rows(ARRAY[p_task]) = '{}' THEN
+		RETURN false;
+	END IF;
+	IF NOT payonce.lacks_input(p_task) THEN
+		RETURN true;
+	END IF;
+	-- A restore has lost the list that had this step.  Only a newer list can replace it.
+	RETURN EXISTS (SELECT FROM payonce.generation_task t
+	    JOIN payonce.job j ON j.id = t.job_id
+	   WHERE t.id = p_task AND t.id < ANY (j.tasks));
+END $$;
+
+-- Whether this task belongs to a row of a batch, or carries a vendor batch.
+CREATE OR REPLACE FUNCTION payonce.is_batch_work(p_task bigint) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.batch_task b WHERE b.task_id = p_task)
+	    OR EXISTS (SELECT FROM payonce.vendor_batch v WHERE v.carrier = p_task);
+END $$;
+
+-- Why nobody waits for a parked task's result: 'canceled', 'replaced', or NULL.
+CREATE OR REPLACE FUNCTION payonce.unwanted(t payonce.generation_task) RETURNS text
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF t.status <> 'OUTCOME_UNKNOWN' THEN
+		RETURN NULL;
+	ELSIF t.cancel_requested_at IS NOT NULL AND NOT payonce.is_batch_work(t.id) THEN
+		RETURN 'canceled';
+	ELSIF t.step IS NOT NULL AND payonce.is_replaced_step(t.id) THEN
+		RETURN 'replaced';
+	END IF;
+	RETURN NULL;
+END $$;
+
+-- The tasks that a cancel of this job reaches, including parked and replaced ones.
+CREATE OR REPLACE FUNCTION payonce.open_tasks(p_job bigint) RETURNS SETOF bigint
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+BEGIN
+	RETURN QUERY SELECT t.id FROM payonce.generation_task t
+	 WHERE t.job_id = p_job AND t.finished_at IS NULL;
+END $$;
+
+-- Waits for an order or a retry that is adding steps, which a cancel would otherwise miss.
+CREATE OR REPLACE FUNCTION payonce.lock_steps(p_job bigint) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+BEGIN
+	PERFORM FROM payonce.job j WHERE j.id = p_job AND j.tasks <> '{}' FOR NO KEY UPDATE;
+END $$;
+
+-- Cancels a job's open tasks.  Returns those and its other current tasks, each with the
+-- answer of cancel().  The last goes first, or it would have ended with its parent.
+CREATE OR REPLACE FUNCTION payonce.cancel_job(id bigint)
+RETURNS TABLE (task_id bigint, step text, answer text)
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+DECLARE
+	v_is_open	boolean;
+BEGIN
+	PERFORM payonce.lock_steps(id);
+	FOR task_id, step, v_is_open IN
+		SELECT t.id, t.step, t.finished_at IS NULL FROM payonce.generation_task t
+		 WHERE t.id = ANY (ARRAY(SELECT payonce.open_tasks(cancel_job.id)
+			UNION SELECT j.task_id FROM payonce.job_task j WHERE j.job_id = cancel_job.id))
+		 ORDER BY t.id DESC
+	LOOP
+		answer := CASE WHEN v_is_open THEN payonce.cancel(task_id) ELSE 'ended' END;
+		RETURN NEXT;
+	END LOOP;
+END $$;
