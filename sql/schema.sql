@@ -121,7 +121,7 @@ CREATE TRIGGER drop_request AFTER UPDATE OF finished_at ON generation_task FOR E
     WHEN (old.finished_at IS NULL AND new.finished_at IS NOT NULL)
     EXECUTE FUNCTION drop_request();
 CREATE CONSTRAINT TRIGGER emit_job AFTER UPDATE OF status ON generation_task DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
-    WHEN (new.job_id IS NOT NULL AND old.finished_at IS NULL AND new.finished_at IS NOT NULL AND is_subscribed('job.ended'::text))
+    WHEN (new.job_id IS NOT NULL AND old.finished_at IS NULL AND COALESCE(new.finished_at, new.parked_at) IS NOT NULL AND is_subscribed('job.ended'::text))
     EXECUTE FUNCTION emit_job();
 CREATE TRIGGER forget_foreign BEFORE UPDATE OF reason ON generation_task FOR EACH ROW
     WHEN (new.reason = 'batch_foreign'::text AND new.status = 'OUTCOME_UNKNOWN'::task_status AND old.reason IS DISTINCT FROM new.reason)
@@ -478,6 +478,9 @@ CREATE INDEX job_run ON job ("substring"(dedupe_key, '^payonce-run [^ ]+ (.+)'::
 CREATE TRIGGER batch_purged AFTER DELETE ON job FOR EACH ROW
     WHEN (old.dedupe_key ~~ 'batch %'::text)
     EXECUTE FUNCTION run_purged();
+CREATE CONSTRAINT TRIGGER emit_changed_job AFTER UPDATE OF tasks ON job DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
+    WHEN (NOT old.tasks <@ new.tasks AND is_subscribed('job.ended'::text))
+    EXECUTE FUNCTION emit_changed_job();
 CREATE TRIGGER run_purged AFTER DELETE ON job FOR EACH ROW
     WHEN (old.dedupe_key ~~ 'payonce-run %'::text)
     EXECUTE FUNCTION run_purged();
@@ -727,6 +730,14 @@ CREATE TABLE recheck (
 );
 CREATE INDEX recheck_open ON recheck (task_id) WHERE is_open;
 CREATE INDEX recheck_time ON recheck (updated_at);
+
+CREATE TABLE restored_mark (
+	task_id bigint NOT NULL,
+	attempt integer NOT NULL,
+	sent_at timestamp with time zone NOT NULL,
+	PRIMARY KEY (task_id, attempt),
+	FOREIGN KEY (task_id) REFERENCES generation_task(id) ON DELETE CASCADE
+);
 
 CREATE TABLE restored_task (
 	lost_id bigint NOT NULL,

@@ -21,9 +21,9 @@ enum { HITS_MAX = 20, LIST_MAX = 1 << 20 };
 static const char	task_sql[] =
     "SELECT id, status, provider, model, own_id, attempt, remote_request_id, "
     "coalesce(sent_input, input)::text AS input, "
-    "(extract(epoch FROM submit_started_at) * 1000000)::bigint AS marked_us, "
-    "to_char(submit_started_at, 'YYYY-MM-DD HH24:MI:SS TZ') AS marked_text "
-    "FROM payonce.generation_task WHERE id = $1::bigint";
+    "(extract(epoch FROM sent_at) * 1000000)::bigint AS marked_us, "
+    "to_char(sent_at, 'YYYY-MM-DD HH24:MI:SS TZ') AS marked_text "
+    "FROM payonce.generation_task t, payonce.sent_at(t) WHERE id = $1::bigint";
 
 /* task: who has that request, now or in an attempt that was given up. */
 static const char	hits_sql[] =

@@ -25,6 +25,7 @@
 #include "common/num.h"
 #include "common/receipt/receipt_file.h"
 #include "common/text.h"
+#include "common/timestamp.h"
 
 #define RECEIPT_VERSION		1
 #define RECEIPT_FILE_MAX	(64u << 20)
@@ -893,6 +894,18 @@ read_line(struct jtext o, struct receipt_facts *f, bool is_first,
 	return PO_EINVAL;
 }
 
+/* A line's time in Unix seconds.  A line without one is still valid. */
+static int64_t
+read_time(struct jtext o)
+{
+	const struct jtext at = jtext_child(o, "at");
+	struct timestamp stamp = { 0 };
+
+	if (at.at == NULL || !timestamp_find(at.at, at.len, &stamp))
+		return 0;
+	return stamp.local_s - stamp.offset_s;
+}
+
 /* A later intent of the same attempt replaces what an earlier one said. */
 static int
 read_intent(struct jtext o, struct receipt_facts *f)
@@ -910,6 +923,7 @@ read_intent(struct jtext o, struct receipt_facts *f)
 	    &created) < 0)
 		return PO_EINVAL;
 	f->created_us = created;
+	f->intent_s = read_time(o);
 	f->token = token;
 	f->timeline = timeline;
 	/* What was bought stays bought, whatever is tried afterwards. */

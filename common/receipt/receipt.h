@@ -57,6 +57,7 @@ struct receipt_facts {
 	char			*kind;
 	char			*provider;
 	int64_t			 created_us;	/* of the task; 0: ? */
+	int64_t			 intent_s;	/* when it was written; 0: ? */
 	char			*incarnation;	/* of the database's history */
 	char			*system_id;	/* the database's */
 	int64_t			 timeline;

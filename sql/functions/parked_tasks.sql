@@ -4,7 +4,7 @@
 
 CREATE OR REPLACE VIEW payonce.parked AS
 SELECT t.id, t.kind, t.provider, t.model, t.attempt, t.reason, t.detail,
-    t.parked_at, t.submit_started_at AS marked_at,
+    t.parked_at, payonce.sent_at(t) AS marked_at,
     t.remote_request_id AS request_id, t.own_id, t.cost_estimated, t.currency,
     CASE WHEN num_nonnulls(t.remote_request_id, t.result) = 0
 	THEN payonce.silent_sender(t.id, t.attempt) END AS silent_host,

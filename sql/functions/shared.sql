@@ -86,8 +86,10 @@ AS $$
 DECLARE
 	t	payonce.generation_task;
 	v_other	bigint;
+	v_sent	timestamptz;
 BEGIN
 	SELECT * INTO t FROM payonce.generation_task g WHERE g.id = p_id;
+	v_sent := least(payonce.sent_at(t), t.submit_started_at);
 	SELECT s.id INTO v_other FROM payonce.generation_task s
 	 WHERE s.remote_request_id COLLATE "C" = p_request_id AND s.id <> t.id
 	   AND (s.provider = t.provider OR s.model = t.model)
@@ -110,7 +112,7 @@ BEGIN
 		    coalesce(g.sent_input, g.input)
 		  FROM payonce.generation_task g
 		 WHERE g.provider IS NOT NULL AND g.remote_request_id IS NULL
-		   AND g.finished_at > t.submit_started_at - interval '10 s'
+		   AND g.finished_at > v_sent - interval '10 s'
 		UNION ALL
 		-- an earlier attempt, of this task as well
 		SELECT g.id, p.model, p.submit_started_at,
@@ -123,7 +125,7 @@ BEGIN
 	 WHERE s.remote_request_id IS NULL
 	   AND s.model IS NOT DISTINCT FROM t.model
 	   -- no request takes longer, from its mark to its place in the list
-	   AND s.submit_started_at > t.submit_started_at - interval '1 hour'
+	   AND s.submit_started_at > v_sent - interval '1 hour'
 	   AND NOT EXISTS (SELECT FROM json_array_elements_text(p_echo) e
 		-- a purged input may have been any
 		WHERE s.input <> '{}' AND NOT payonce.may_look_alike(

@@ -21,9 +21,9 @@ FROM (
             marked_at, id) AS part
     FROM (
         SELECT t.id, t.kind, t.provider, t.model, t.reason, t.detail,
-            t.submit_started_at AS marked_at, t.lookup_until, t.send_until,
+            m.marked_at, t.lookup_until, t.send_until,
             @REPLY_TIME@ AS replied,
-            to_char(t.submit_started_at AT TIME ZONE 'UTC', 'HH24:MI:SS')
+            to_char(m.marked_at AT TIME ZONE 'UTC', 'HH24:MI:SS')
             AS sent, t.remote_request_id AS request_id, t.poll_url, t.last_error,
             c.cause, b.open_rows AS batch_rows, b.amount AS batch_amount,
             t.result IS NOT NULL AS has_result,
@@ -33,15 +33,15 @@ FROM (
             coalesce(b.amount, t.cost_actual, t.cost_estimated) AS cost,
             t.currency, t.customer, payonce.unwanted(t),
             f.form,
-            t.submit_started_at - lag(t.submit_started_at) OVER (
+            m.marked_at - lag(m.marked_at) OVER (
                 PARTITION BY t.kind, t.provider, t.reason, f.form, t.currency
-                ORDER BY t.submit_started_at, t.id) > interval '1 hour'
+                ORDER BY m.marked_at, t.id) > interval '1 hour'
             AS is_later
         FROM payonce.generation_task t
         LEFT JOIN LATERAL (
             SELECT * FROM payonce.vendor_batch_status v
             WHERE v.carrier = t.id OFFSET 0) b ON true,
-            payonce.task_cause(t) c(cause),
+            payonce.task_cause(t) c(cause), payonce.sent_at(t) m(marked_at),
             LATERAL (
                 SELECT concat(c.cause, t.result IS NULL,
                     t.remote_request_id IS NULL) AS form) f

@@ -25,7 +25,7 @@ SELECT t.*, payonce.left_s(t),
     (SELECT p.silent_host FROM payonce.parked p WHERE p.id = t.id) AS silent_host,
     t.remote_request_id AS request_id, t.result IS NOT NULL AS has_result,
     extract(epoch FROM t.send_until - now())::bigint AS send_s,
-    to_char(t.submit_started_at, 'YYYY-MM-DD HH24:MI:SS TZ') AS marked_text,
+    to_char(payonce.sent_at(t), 'YYYY-MM-DD HH24:MI:SS TZ') AS marked_text,
     to_char(t.created_at, 'YYYY-MM-DD HH24:MI:SS TZ') AS created_text,
     (SELECT string_agg(
          '#' || p.id || ' (' || p.kind || ', ' || CASE p.status

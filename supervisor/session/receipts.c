@@ -33,7 +33,7 @@
 #define ROUND_MAX	500
 #define ROUND_BYTES	(8u << 20)	/* of results, when it holds one */
 
-#define NCOLUMNS	16
+#define NCOLUMNS	17
 
 /* One walk over the receipts, told to the database in batches: a round. */
 struct receipts {
@@ -109,6 +109,7 @@ put_facts(struct receipts *r, const struct receipt_facts *f, const char *class)
 	array_put_i64(col++, f->created_us);
 	array_put_i64(col++, f->token);
 	array_put_text(col++, is_bare ? NULL : f->order);
+	array_put_i64(col++, f->intent_s);
 }
 
 /*
@@ -372,7 +373,7 @@ send_round(struct receipts *r)
 
 	c = db_call_new("apply receipts", "select * from "
 	    "payonce.replay_receipts($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, "
-	    "$11, $12, $13, $14, $15, $16, $17)");
+	    "$11, $12, $13, $14, $15, $16, $17, $18)");
 	db_call_add_text(c, super->host);
 	for (i = 0; i < NCOLUMNS; i++)
 		db_call_add_array(c, &r->columns[i]);
