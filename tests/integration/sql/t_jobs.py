@@ -1,0 +1,303 @@
+"""A job's status, cancel and redo while one of its steps is parked.
+
+The tests act as a supervisor.  They commit, since job.ended is emitted at the commit.
+"""
+
+import json
+import os
+import subprocess
+import unittest
+
+from harness import testcase
+from harness.postgres import Refused, Session
+from harness.testcase import TestCase
+
+PARKED = "OUTCOME_UNKNOWN"
+CHANGES = {
+    "mark": {"cost": 1, "currency": "USD"},
+    "record": {"request_id": "r1", "deadline_s": 600},
+    "done": {"result": "{}"},
+    "fail": {"reason": "failed_by_provider"},
+    "park": {"reason": "no_answer"},
+}
+
+
+def setUpModule():
+    global db, app
+    Session(os.environ["PAYONCE_TEST_PG"] + " dbname=postgres").execute("CREATE DATABASE jobs")
+    db = Session(os.environ["PAYONCE_TEST_PG"] + " dbname=jobs")
+    payonce("migrate")
+    db.execute((testcase.LIB / "claim.sql").read_text())
+    db.execute("""INSERT INTO payonce.kind (kind, provider, model, estimate, currency, events, by_host)
+        VALUES ('clip', 'p', 'm', 1, 'USD', NULL, 'a'), ('webhook-shop', NULL, NULL, NULL, NULL, '{job.ended}', 'a')""")
+    claim()
+    app = Session(db.conninfo)
+    app.execute("SET ROLE payonce_app")
+
+
+def payonce(*words):
+    return subprocess.check_output(["./payonce", "-d", db.conninfo, *words], text=True)
+
+
+def claim():
+    return db.rows("SELECT * FROM test.claim('a', '{clip}', '{p}', '{m}', '{1}', 3600, true)")
+
+
+def film(take=1):
+    return {"steps": {"clip": {"kind": "clip", "try": take}, "film": {"kind": "clip", "after": ["clip"]}}}
+
+
+def order(take=1):
+    return app.execute("SELECT payonce.enqueue_job(%s, 'film', 'ann')", film(take))
+
+
+def status(job):
+    return app.execute("SELECT payonce.job_status(%s)", job)
+
+
+def cancel(job):
+    return [(row["step"], row["answer"]) for row in app.rows("SELECT * FROM payonce.cancel_job(%s)", job)]
+
+
+def decide():
+    db.execute("UPDATE payonce.kind SET resend_by = 'ann', resend_below = 5, resend_per_day = 50 WHERE kind = 'clip'")
+    db.execute("SELECT payonce.resend_lost()")
+
+
+def endings():
+    query = "SELECT input #>> '{data,status}' AS status FROM payonce.generation_task WHERE kind = 'webhook-shop'"
+    return [row["status"] for row in db.rows(query)]
+
+
+def finish():
+    for _ in film()["steps"]:
+        Task("mark", "done")
+
+
+def api(operation, job=None, body=None, client="shop"):
+    query = "SELECT * FROM payonce.api_call(%s, %s, NULL, NULL, NULL, '', %s, NULL, %s, 'film', 'token', '{}')"
+    return db.rows(query, operation, client, job, body)[0]
+
+
+class Task:
+    """The next task of the queue."""
+
+    def __init__(self, *ops):
+        (self.claimed,) = claim()
+        self.id = self.claimed["id"]
+        for op in ops:
+            self.write(op)
+
+    def write(self, op):
+        change = {"op": op, "id": self.id, "token": self.claimed["lease_token"]} | CHANGES[op]
+        assert db.rows("SELECT FROM payonce.write('a', %s) WHERE NOT is_busy", json.dumps([change])), op
+
+    def __getitem__(self, column):
+        return db.rows("SELECT * FROM payonce.generation_task WHERE id = %s", self.id)[0][column]
+
+    def parked(self, column):
+        return app.rows("SELECT * FROM payonce.parked WHERE id = %s", self.id)[0][column]
+
+    def resolve(self, action, request_id=None):
+        return db.execute("SELECT payonce.resolve(%s, %s, 'ann', 'why', %s)", self.id, action, request_id)
+
+    def replay(self, outcome, sent_s=0):
+        db.execute(
+            """SELECT payonce.replay_receipts('a', ARRAY[%s::bigint], '{1}', ARRAY[%s], NULL, NULL, NULL, NULL, NULL,
+            NULL, NULL, NULL, NULL, '{60}', ARRAY[%s::bigint], ARRAY[%s::bigint], ARRAY[%s], ARRAY[%s::bigint])""",
+            self.id,
+            outcome,
+            *(self.claimed[name] for name in ("created_us", "lease_token", "order_json")),
+            sent_s,
+        )
+
+
+def lose_everything():
+    for table in "task_event", "task_dep", "past_attempt", "generation_task", "job":
+        db.execute(f"DELETE FROM payonce.{table}")
+
+
+class Case(TestCase):
+    def setUp(self):
+        lose_everything()
+        db.execute("UPDATE payonce.kind SET resend_by = NULL")
+
+
+class Status(Case):
+    def test_it_follows_the_listed_steps(self):
+        job = order()
+        self.assertEqual(status(job), "RUNNING")
+        clip = Task("mark", "park")
+        self.assertEqual(status(job), PARKED)
+        clip.resolve("failed")
+        self.assertEqual(status(job), "FAILED")
+        order(2)
+        finish()
+        self.assertEqual(status(job), "SUCCEEDED")
+        order(3)
+        self.assertEqual(cancel(job), [("film", "canceled"), ("clip", "canceled")])
+        self.assertEqual(status(job), "CANCELED")
+        self.assertCountEqual(endings(), ["FAILED", "SUCCEEDED", "CANCELED"])
+
+    def test_an_unknown_job(self):
+        self.assertEqual((status(-1), cancel(-1)), ("", []))
+
+
+class Cancel(Case):
+    def test_it_reaches_a_replaced_step(self):
+        job = order()
+        Task("mark", "record")
+        order(2)
+        Task("mark", "done")
+        self.assertEqual(cancel(job), [("film", "canceled"), ("clip", "ended"), ("clip", "requested")])
+
+    def test_a_client_cancels_only_its_own_tasks(self):
+        job = api("createJob", body=film())["body"]["id"]
+        replaced = Task("mark", "record")
+        api("createJob", body=film(2))
+        foreign = int(app.execute("SELECT payonce.enqueue('clip', '{}', job_id => %s)", job))
+        self.assertEqual(api("cancelJob", job, client="other")["state"], "P0002")
+        self.assertIsNone(replaced["cancel_requested_at"])
+        body = api("cancelJob", job)["body"]
+        self.assertEqual(body["status"], "CANCELED")
+        self.assertEqual([task["reason"] for task in body["tasks"]], ["canceled", "parent_failed"])
+        self.assertIsNotNone(replaced["cancel_requested_at"])
+        self.assertEqual(Task().id, foreign)
+
+    def test_a_parked_step_stays_parked_through_any_order(self):
+        job = order()
+        clip = Task("mark", "park")
+        self.assertEqual(cancel(job), [("film", "canceled"), ("clip", "too_late")])
+        for take in 1, 2, 1:
+            order(take)
+            decide()
+            self.assertEqual((clip.parked("unwanted"), clip.parked("at_risk")), ("canceled", 1))
+        self.assertIn("It was canceled", clip.parked("explanation"))
+        self.assertEqual(clip.resolve("requeue"), "PENDING")
+        Task("mark", "done")
+
+    def test_a_person_can_adopt_it_with_a_pasted_id(self):
+        job = order()
+        clip = Task("mark", "park")
+        cancel(job)
+        self.assertRaisesRegex(Refused, "needs the request_id", clip.resolve, "adopt", " \t")
+        clip.resolve("adopt", "\u00a0 r 7\r\n")
+        self.assertEqual((clip["remote_request_id"], clip["cancel_requested_at"]), ("r 7", None))
+
+    def test_a_late_receipt_that_nothing_was_sent_ends_it(self):
+        job = order()
+        clip = Task("mark", "park")
+        cancel(job)
+        clip.replay("unsent")
+        self.assertEqual((clip["status"], clip["submit_started_at"]), ("FAILED", None))
+
+    def test_a_batchs_row_is_left_alone(self):
+        job = order()
+        row = Task("mark", "park")
+        db.execute("INSERT INTO payonce.batch_task (task_id, job_id, name, line) VALUES (%s, %s, 'a', 1)", row.id, job)
+        db.execute("UPDATE payonce.job SET tasks = '{}'")
+        cancel(job)
+        self.assertIsNone(row.parked("unwanted"))
+        decide()
+        self.assertEqual(row["status"], "PENDING")
+
+    def test_the_advice_buys_only_what_is_wanted(self):
+        for _ in range(3):
+            app.execute("SELECT payonce.enqueue('clip', '{}')")
+        tasks = [Task("mark", "park") for _ in range(3)]
+        app.execute("SELECT payonce.cancel(%s)", tasks[0].id)
+        for advice in payonce("parked"), payonce("show", str(tasks[0].id)):
+            self.assertIn("It was canceled", advice)
+            self.assertIn(f"resolve {tasks[0].id} failed", advice)
+            self.assertNotIn(f"resolve {tasks[0].id} requeue", advice)
+        for _ in range(2):
+            for line in payonce("parked").splitlines():
+                if " requeue --" in line:
+                    subprocess.run("./" + line.strip(), shell=True, check=True, stdout=subprocess.DEVNULL)
+            self.assertEqual([task["status"] for task in tasks], [PARKED, "PENDING", "PENDING"])
+
+
+class Redo(Case):
+    def test_a_parked_step_is_bought_only_while_it_is_listed(self):
+        order()
+        clip = Task("mark", "park")
+        order(2)
+        decide()
+        self.assertEqual(clip.parked("unwanted"), "replaced")
+        order(1)
+        self.assertIsNone(clip.parked("unwanted"))
+        decide()
+        self.assertEqual(clip["status"], "PENDING")
+
+    def test_it_is_not_bought_before_the_redo_commits(self):
+        order()
+        clip = Task("mark", "park")
+        app.execute("BEGIN")
+        order(2)
+        decide()
+        app.execute("COMMIT")
+        self.assertEqual(clip["status"], PARKED)
+
+    def test_the_job_ends_once_without_it(self):
+        order()
+        clip = Task("mark", "park")
+        order(2)
+        self.assertEqual(endings(), [])
+        finish()
+        self.assertEqual(endings(), ["SUCCEEDED"])
+        clip.resolve("failed")
+        self.assertEqual(endings(), ["SUCCEEDED"])
+
+    def test_it_parks_after_the_others_have_ended(self):
+        decide()
+        order()
+        clip = Task("mark")
+        order(2)
+        finish()
+        self.assertEqual(endings(), [])
+        clip.write("park")
+        self.assertEqual((clip.parked("unwanted"), endings()), ("replaced", ["SUCCEEDED"]))
+
+    def test_an_order_only_drops_it(self):
+        order()
+        Task("mark", "done")
+        Task("mark", "park")
+        self.assertEqual(endings(), [])
+        app.execute("SELECT payonce.enqueue_job(%s, 'film', 'ann')", {"steps": {"clip": film()["steps"]["clip"]}})
+        self.assertEqual(endings(), ["SUCCEEDED"])
+
+
+class Restore(Case):
+    def restored(self):
+        order()
+        lost = Task("mark")
+        lose_everything()
+        lost.replay("sent", 1_750_000_000)
+        return Task("park")
+
+    def test_it_shows_the_receipts_time(self):
+        clip = self.restored()
+        self.assertRegex(clip.parked("marked_at"), "^2025-06-1")
+        self.assertGreater(clip["submit_started_at"], clip["created_at"])
+        for text in payonce("parked"), payonce("show", str(clip.id)):
+            self.assertRegex(text, r"made\sat\s+2025-06-1")
+        order()
+        clip.resolve("requeue")
+        self.assertEqual(Task("mark", "park").parked("marked_at"), clip["submit_started_at"])
+
+    def test_a_mark_that_was_not_lost_keeps_its_time(self):
+        order()
+        clip = Task("mark", "park")
+        clip.replay("sent", 1_750_000_000)
+        self.assertEqual(clip.parked("marked_at"), clip["submit_started_at"])
+
+    def test_a_lost_list_replaces_no_step(self):
+        clip = self.restored()
+        self.assertIsNone(clip.parked("unwanted"))
+        order(2)
+        self.assertEqual(clip.parked("unwanted"), "replaced")
+
+
+if __name__ == "__main__":
+    testcase.restart_under("with-pg")
+    unittest.main()
