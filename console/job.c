@@ -50,13 +50,36 @@ job_name(struct page *p, const char *job, char ret[JOB_NAME_MAX])
 	return ret;
 }
 
+static void
+job_row(struct page *p, const PGresult *res, int row)
+{
+	const char	*id = db_text(res, row, "id");
+	const char	*customer = db_text(res, row, "customer");
+	const char	*status = db_text(res, row, "status");
+	char		 name[JOB_NAME_MAX];
+
+	if (db_bool(res, row, "is_stopped"))
+		status = "stopped";
+	else if (status != NULL)
+		status = words_status(status);
+	html_put(p, "<tr><th><a href=\"/job/%s\">%s</a></th><td class=\"status "
+	    "%s\">%s</td>", id, job_name(p, id, name), status, status);
+	html_put(p, "<td class=\"status failed\">%s</td><td>%s of %s done</td>"
+	    "<td class=\"time\">%s UTC</td><td class=\"what\">",
+	    db_text(res, row, "failed"), db_text(res, row, "done"),
+	    db_text(res, row, "total"), db_text(res, row, "created"));
+	if (customer != NULL)
+		html_put(p, "Customer: %s<br>", customer);
+	html_put(p, "<span class=\"dim\">%s</span></td></tr>",
+	    db_text(res, row, "dedupe_key"));
+}
+
 int
 jobs_page(struct page *p)
 {
 	int64_t		 page;
 	const char	*number = page_number(p, &page);
 	PGresult	*res = html_query(p, sql_job_list, 1, &number);
-	char		 name[JOB_NAME_MAX];
 
 	html_begin(p, "/jobs", "Jobs and batches");
 	if (res != NULL && PQntuples(res) == 0)
@@ -64,14 +87,7 @@ jobs_page(struct page *p)
 		    "payonce job</code> create them.</p>");
 	html_put(p, "<div class=\"stack\"><table><tbody>");
 	for (int i = 0; i < PQntuples(res) && i < PAGE_JOBS; i++)
-		html_put(p, "<tr><th><a href=\"/job/%s\">%s</a></th><td "
-		    "class=\"status failed\">%s</td><td>%s of %s done</td><td "
-		    "class=\"time\">%s UTC</td><td class=\"what dim\">%s</td>"
-		    "</tr>", db_text(res, i, "id"),
-		    job_name(p, db_text(res, i, "id"), name),
-		    db_text(res, i, "failed"), db_text(res, i, "done"),
-		    db_text(res, i, "total"), db_text(res, i, "created"),
-		    db_text(res, i, "dedupe_key"));
+		job_row(p, res, i);
 	html_put(p, "</tbody></table></div>");
 	pager(p, (int)page, PQntuples(res) > PAGE_JOBS, "");
 	html_end(p);
@@ -118,11 +134,23 @@ vendor_batches(struct page *p, const char *job)
 }
 
 static void
+put_customer(struct page *p, const char *job)
+{
+	PGresult	*res = html_query(p, "SELECT " JOB_CUSTOMERS("$1")
+			    " AS customer", 1, &job);
+
+	if (db_text(res, 0, "customer") != NULL)
+		html_put(p, "<p>Customer: %s</p>", db_text(res, 0, "customer"));
+	PQclear(res);
+}
+
+static void
 summary(struct page *p, const char *job, const struct progress *g, bool is_run)
 {
 	char	*money = job_money(&p->console->reader, job);
 	char	 sums[COMPARISON_MAX];
 
+	put_customer(p, job);
 	html_put(p, "<section class=\"card\"><div class=\"figures\">");
 	figure(p, g->failed, "failed");
 	figure(p, g->unusable, "unusable");

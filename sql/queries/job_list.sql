@@ -3,13 +3,15 @@ SELECT j.id,
        coalesce(r.client, j.out_path, substring(j.dedupe_key FROM '^batch (.+)'),
 	   j.dedupe_key) AS dedupe_key,
        to_char(j.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI') AS created,
-       c.*
+       @JOB_CUSTOMERS(j.id)@ AS customer, c.*,
+       c.status = 'RUNNING' AND EXISTS (
+	   SELECT FROM payonce.stopped_job s WHERE s.job_id = j.id) AS is_stopped
   FROM (SELECT *
 	  FROM payonce.job
 	 ORDER BY id DESC
 	 LIMIT 31 OFFSET 30 * ($1::bigint - 1)) j
  CROSS JOIN LATERAL (
-	SELECT count(*) AS total,
+	SELECT count(*) AS total, payonce.combined_status(array_agg(DISTINCT status)) AS status,
 	       count(*) FILTER (WHERE status = 'SUCCEEDED' AND fault IS NULL) AS done,
 	       concat_ws(', ', nullif(count(*) FILTER (WHERE status = 'FAILED'), 0) || ' failed',
 		   nullif(count(fault), 0) || ' unusable') AS failed
