@@ -136,8 +136,10 @@ vendor_batches(struct page *p, const char *job)
 static void
 put_customer(struct page *p, const char *job)
 {
-	PGresult	*res = html_query(p, "SELECT " JOB_CUSTOMERS("$1")
-			    " AS customer", 1, &job);
+	PGresult	*res = html_query(p, "SELECT string_agg(DISTINCT "
+			    "customer, ', ') AS customer FROM "
+			    "payonce.generation_task WHERE job_id = $1", 1,
+			    &job);
 
 	if (db_text(res, 0, "customer") != NULL)
 		html_put(p, "<p>Customer: %s</p>", db_text(res, 0, "customer"));

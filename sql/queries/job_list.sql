@@ -3,7 +3,8 @@ SELECT j.id,
        coalesce(r.client, j.out_path, substring(j.dedupe_key FROM '^batch (.+)'),
 	   j.dedupe_key) AS dedupe_key,
        to_char(j.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI') AS created,
-       @JOB_CUSTOMERS(j.id)@ AS customer, c.*,
+       (SELECT left(string_agg(DISTINCT t.customer, ', '), 200)
+	  FROM payonce.generation_task t WHERE t.job_id = j.id) AS customer, c.*,
        c.status = 'RUNNING' AND EXISTS (
 	   SELECT FROM payonce.stopped_job s WHERE s.job_id = j.id) AS is_stopped
   FROM (SELECT *
