@@ -192,6 +192,7 @@ extern const char	sql_spend_days[];
 extern const char	sql_status_spend[];
 extern const char	sql_spend_resent[];
 extern const char	sql_spend_sums[];
+extern const char	sql_status_deferred[];
 extern const char	sql_status_kinds[];
 extern const char	sql_stopped_jobs[];
 extern const char	sql_task_content[];

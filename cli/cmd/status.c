@@ -72,7 +72,7 @@ static const char	events_sql[] =
     "FROM payonce.kind_event ORDER BY id DESC LIMIT 20) e ORDER BY id";
 
 enum query { KINDS, PAUSES, HOSTS, AWAITED, FILES, STORE, SPEND, BUDGETS,
-	ERRORS, STOPPED, UNSERVED, ELSEWHERE, EVENTS, QUERY_MAX };
+	DEFERRED, ERRORS, STOPPED, UNSERVED, ELSEWHERE, EVENTS, QUERY_MAX };
 
 /* What is asked, and the member of --json that has the answer. */
 static const struct {
@@ -87,6 +87,7 @@ static const struct {
 	[STORE] = { "store", store_sql },
 	[SPEND] = { "spend", sql_status_spend },
 	[BUDGETS] = { "budgets", budgets_sql },
+	[DEFERRED] = { "deferred", sql_status_deferred },
 	[ERRORS] = { "errors", "SELECT * FROM payonce.errors()" },
 	[STOPPED] = { "stopped", sql_stopped_jobs },
 	[UNSERVED] = { "unserved", unserved_sql },
@@ -224,6 +225,20 @@ unserved_tell(const struct cli *cli, const PGresult *res)
 	    "their kinds in its configuration");
 }
 
+static void
+deferred_list(const struct cli *cli, const PGresult *res)
+{
+	for (int i = 0; i < PQntuples(res); i++) {
+		(void)printf("%sdeferred%s %s of kind %s, such as task %s:\n",
+		    colour_on(cli, COLOUR_YELLOW),
+		    colour_off(cli, COLOUR_YELLOW), db_text(res, i, "tasks"),
+		    folder_label(cli, db_text(res, i, "kind")),
+		    db_text(res, i, "task"));
+		term_wrap(cli, stdout, "     ", "     ",
+		    db_text(res, i, "detail"));
+	}
+}
+
 static int
 print_text(const struct cli *cli, PGresult *const *res)
 {
@@ -242,6 +257,7 @@ print_text(const struct cli *cli, PGresult *const *res)
 	hosts_list(cli, res[HOSTS]);
 	spend_list(res[SPEND]);
 	budgets_list(cli, res[BUDGETS], command);
+	deferred_list(cli, res[DEFERRED]);
 	awaited_list(cli, res[AWAITED], command);
 	files_list(cli, res[FILES]);
 	store_list(cli, res[STORE]);
@@ -615,7 +631,7 @@ pauses_list(const struct cli *cli, const PGresult *pauses)
 		    strcmp(reason, "throttled") == 0 ?
 		    "the provider is rate limiting" :
 		    "nothing can be sent", detail != NULL ? detail : "");
-		if (model != NULL)
+		if (model != NULL && model[0] != '\0')
 			(void)printf("     only the model%s\n", model);
 		mem_free(model);
 		mem_free(detail);
