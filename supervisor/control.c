@@ -317,6 +317,7 @@ static const char *
 control_why_unready(struct super *super, char *text, size_t size)
 {
 	const char *service = services_missing(super);
+	const char *error = db_write_error(super->db);
 
 	if (super->state >= SUPER_STOPPING)
 		return CONTROL_UNREADY "stopping";
@@ -326,6 +327,9 @@ control_why_unready(struct super *super, char *text, size_t size)
 		(void)snprintf(text, size, CONTROL_UNREADY "%s",
 		    super->session.refusal != NULL ? super->session.refusal :
 		    "checking the database");
+	else if (error != NULL)
+		(void)snprintf(text, size, CONTROL_UNREADY CONTROL_NO_WRITES
+		    "%s", error);
 	else if (service != NULL)
 		(void)snprintf(text, size, CONTROL_UNREADY "the %s is not "
 		    "running", service);

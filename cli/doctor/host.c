@@ -475,7 +475,11 @@ readiness(struct doctor *d)
 	const char	*why = answer != NULL ?
 			    strstr(answer, CONTROL_UNREADY) : NULL;
 
-	if (why != NULL)
+	if (why != NULL && strstr(why, CONTROL_NO_WRITES) != NULL)
+		doctor_say(d, HEALTH_FAIL, "ready", "fix that in PostgreSQL; "
+		    "payonced then continues by itself", "payonced is %.*s",
+		    (int)strcspn(why, "\n"), why);
+	else if (why != NULL)
 		doctor_say(d, HEALTH_WARN, "ready", "see its log",
 		    "payonced is %.*s", (int)strcspn(why, "\n"), why);
 	if (answer != NULL && strstr(answer, CONTROL_NO_LOG) != NULL)

@@ -17,6 +17,7 @@
 #define CONTROL_OK		"ok"
 #define CONTROL_DONE		"done"
 #define CONTROL_UNREADY		"not ready: "
+#define CONTROL_NO_WRITES	"writes to the database keep failing: "
 #define CONTROL_NO_LOG		"the log is lost: there is no syslog daemon"
 
 enum control_verb {

@@ -24,7 +24,7 @@
 #define DB_GATHER_MS	20		/* a write waits for others */
 #define DB_BUSY_CALLS	4		/* in flight: more marks will follow */
 #define DB_GATHER_MAX	64		/* as many tasks do not wait for it */
-#define DB_PARAMS_MAX	17
+#define DB_PARAMS_MAX	18
 #define DB_ANSWER_MS	30000		/* a silent connection is dead */
 #define DB_OTHER_HISTORY "PO001"	/* enter it first (payonce.enter) */
 
@@ -58,6 +58,8 @@ struct db_queue {
 	struct mono	 since;		/* the first one waits since then */
 	struct mono	 not_before;	/* after "not now" of the server */
 	int64_t		 retry_ms;	/* the wait after the last one */
+	struct mono	 failing_since;	/* valid while error is set */
+	char		 error[256];	/* of the last batch, or "" */
 	unsigned int	 in_flight;	/* batches */
 };
 
@@ -172,6 +174,8 @@ void	 db_start(struct db *);
 void	 db_renew(struct db *);
 void	 db_check(struct db *);		/* at the tick: deadlines */
 bool	 db_is_up(const struct db *);
+/* The server's message if writes have been failing for a lease, or NULL. */
+const char	*db_write_error(const struct db *);
 /* Drops all connections, as a failure of the network would. */
 void	 db_reconnect(struct db *);
 /* Asks the server to cancel the calls of that name that are in flight. */
