@@ -10,20 +10,9 @@
 #include "common/text.h"
 #include "console/console.h"
 #include "common/report/progress.h"
+#include "sql/queries.h"
 
 enum { IDS_MAX = 4 << 20, NOTES_SHOWN = 20 };
-
-static const char	chosen_sql[] =
-    "SELECT array_agg(id ORDER BY id) AS ids, string_agg(id::text, ' ' ORDER "
-    "BY id) AS list, count(*) AS n, CASE WHEN count(job_id) = count(*) AND "
-    "min(job_id) = max(job_id) THEN '/job/' || min(job_id) WHEN count(*) = 1 "
-    "THEN '/task/' || min(id) ELSE '/find' END AS back FROM "
-    "payonce.generation_task WHERE id = ANY (string_to_array(btrim($1), ' ')"
-    "::bigint[] || ARRAY(SELECT task_id FROM payonce.job_task WHERE job_id = "
-    "$2 AND status NOT IN ('SUCCEEDED', 'OUTCOME_UNKNOWN') AND (status IN "
-    "('FAILED', 'CANCELED')) = ($3 = 'retry')) || ARRAY(SELECT "
-    "payonce.open_tasks($2) WHERE $3 = 'cancel' AND NOT EXISTS (SELECT FROM "
-    "payonce.batch_task WHERE job_id = $2)))";
 
 static const char	retry_sql[] =
     "SELECT * FROM payonce.retry_tasks($1::bigint[], $2, $3)";
@@ -155,7 +144,7 @@ bulk_page(struct page *p)
 			is_valid &= f->value[strspn(f->value, "0123456789 ")] ==
 			    '\0' && buf_printf(&ids, " %s", f->value) == 0;
 	if (is_valid)
-		chosen = html_query(p, chosen_sql, 3,
+		chosen = html_query(p, sql_chosen_tasks, 3,
 		    (const char *[]){ buf_text(&ids), job, action });
 	html_begin(p, "", is_retry ? "Retry" : "Cancel");
 	html_put(p, "<section class=\"card\" data-static>");

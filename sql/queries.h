@@ -152,6 +152,7 @@ extern const char	sql_begin_migration[];
 extern const char	sql_budget_list[];
 extern const char	sql_budget_page[];
 extern const char	sql_catalog_list[];
+extern const char	sql_chosen_tasks[];
 extern const char	sql_demo_enqueue[];
 extern const char	sql_demo_report[];
 extern const char	sql_disk_retention[];
