@@ -22,7 +22,7 @@
 
 #include "tests/lib/rawd.h"
 
-#define RAWD_SCRIPTS	160
+#define RAWD_SCRIPTS	320
 #define RAWD_REQUEST	(64u << 10)
 #define RAWD_PATH	8192u
 #define RAWD_KEPT	128u		/* of a path, to be looked at */

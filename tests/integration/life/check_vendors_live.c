@@ -120,7 +120,7 @@ write_conf(void)
 			text = rig_printf("%sprovider x_%s { like = %s\n"
 			    "  base = \"http://127.0.0.1:%d/%s/api\"\n"
 			    "  hosts = {\"127.0.0.1:%d\"} key = shared\n"
-			    "  poll { id = {} interval = 0.02 "
+			    "  poll { id = {} stream = {} interval = 0.02 "
 			    "interval_max = 0.1 }\n"
 			    "  find { retry_for = 1 } %s\n}\n"
 			    "kind %s { provider = x_%s model = \"%s\" }\n",
