@@ -88,7 +88,12 @@ begin_change(struct change *c, const char *op, const struct task *t)
 		c->err = buf_printf(c->text, "%s{\"op\":\"%s\"",
 		    buf_left(c->text) > 1 ? "," : "", op);
 	put_i64(c, "id", t->id);
-	put_i64(c, "token", t->token);
+	/*
+	 * A mark whose worker has given up has lost its amounts, and a budget
+	 * would defer the task as unpriced.  Without a token it just loses.
+	 */
+	if (t->state != TS_UNMARKING)
+		put_i64(c, "token", t->token);
 }
 
 static void
