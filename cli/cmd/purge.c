@@ -256,16 +256,19 @@ expire(struct purge *p, const char *sql, int age_s, int64_t *count)
 	return 0;
 }
 
-static int
+/* A row that cannot be deleted must not keep any content. */
+static bool
 expire_all(struct purge *p, int64_t *count)
 {
 	const struct conf_retain	*r = &p->cli->conf->retain;
-	const int			 rc = expire(p, "SELECT * FROM "
-	    "payonce.expire_tasks($1, $2, $3, $4, $5)", r->tasks_s, count);
+	int				 rows_rc, content_rc;
 
-	return rc != 0 ? rc : expire(p, "SELECT * FROM "
+	rows_rc = expire(p, "SELECT * FROM "
+	    "payonce.expire_tasks($1, $2, $3, $4, $5)", r->tasks_s, count);
+	content_rc = expire(p, "SELECT * FROM "
 	    "payonce.expire_content($1, $2, $3, $4, $5)", r->content_s,
 	    &p->erased);
+	return rows_rc == 0 && content_rc == 0;
 }
 
 static int
@@ -572,6 +575,7 @@ cmd_purge(struct cli *cli, int argc, char **argv)
 		    "include the batches of the private instance") };
 	char		*next;
 	int64_t		 count = 0;
+	bool		 is_complete = true;
 	int		 rc;
 
 	if ((rc = opts_parse(cli, argc, argv, opts, 8, 0, 0)) < 0)
@@ -579,20 +583,20 @@ cmd_purge(struct cli *cli, int argc, char **argv)
 	next = mem_strdup("0");
 	rc = next != NULL ? prepare(&p, age) : EXIT_CODE_FAILED;
 	if (rc == 0 && p.is_expired)
-		rc = expire_all(&p, &count);
+		is_complete = expire_all(&p, &count);
 	if (rc == 0 && p.job != NULL)
 		rc = erase_job(&p, &count);
 	while (rc == 0 && !p.is_expired && p.job == NULL && next[0] != '\0')
 		rc = age != NULL ? purge_batch(&p, &next, &count) :
 		    erase_batch(&p, &next, &count);
 	if (rc == 0 && !p.is_trial && p.before != NULL && cli->batch == NULL)
-		rc = purge_records(&p);
+		is_complete &= purge_records(&p) == 0;
 	if (rc == 0 && !p.is_trial)
 		rc = sweep_here(&p);
 	if (rc == 0 && !p.is_trial && p.with_store)
 		rc = delete_objects(&p);
 	if (rc == 0)
-		rc = report(&p, count);
+		rc = is_complete ? report(&p, count) : EXIT_CODE_FAILED;
 	mem_free(p.before);
 	mem_free(p.host);
 	mem_free(next);

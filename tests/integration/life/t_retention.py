@@ -235,6 +235,23 @@ def the_service_purges():
     processes.wait(lambda: north.payonce("purge", "--expired") and count("purge_log") == 1, "the log to shrink")
 
 
+def a_referenced_row_keeps_no_content():
+    tasks = enqueue("tag20"), enqueue("tag21")
+    settle()
+    sql(
+        "CREATE TABLE orders (task bigint REFERENCES payonce.generation_task); INSERT INTO orders VALUES (%s)", tasks[0]
+    )
+    assert all(map(copies, tasks))
+    age("100 days", *tasks)
+    status, output = north.payonce("purge", "--expired", check=False)
+    assert status == 1 and "orders" in output, output
+    assert [state(task) for task in tasks] == ["erased"] * 2
+    processes.wait(lambda: not any(map(copies, tasks)), "the files to go")
+    sql("DROP TABLE orders")
+    north.payonce("purge", "--expired")
+    assert [state(task) for task in tasks] == ["deleted"] * 2
+
+
 def an_undelivered_response_stays():
     sql("REVOKE payonce_app, payonce_operator FROM service")  # The supervisor's role is enough.
     delivered, undelivered = call(north, "tag13")[0], call(north, "tag14")[0]
@@ -260,6 +277,7 @@ if __name__ == "__main__":
             an_archived_recording_is_replayed,
             disk_use_is_shown,
             the_service_purges,
+            a_referenced_row_keeps_no_content,
             an_undelivered_response_stays,
         ):
             case()
