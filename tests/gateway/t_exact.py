@@ -155,6 +155,7 @@ class Exact(TestCase):
     def test_audio_is_live(self):
         seen = self.stream(LAST, first=b"ID3\0", headers={"content-type": "audio/mpeg"})
         r = self.begin(path="/v1/audio/speech", first=b"ID3\0")[1]
+        self.assertEqual(r.headers.get_all("x-accel-buffering"), ["no"])
         self.finish(r, seen)
         self.assertEqual(v.ended(r)["status"], "SUCCEEDED")
 
