@@ -79,6 +79,8 @@ CREATE TABLE generation_task (
 	cost_partial numeric,
 	is_id_unconfirmed boolean,
 	last_error_at timestamp with time zone,
+	deferred_at timestamp with time zone,
+	cost_uncorrected numeric,
 	PRIMARY KEY (id),
 	CHECK (columns_fit(status, reason, lease_owner, lease_token, lease_expires_at, submit_started_at, remote_request_id, submitted_at, result, cancel_requested_at, parked_at, finished_at))
 ) WITH (fillfactor=70, autovacuum_vacuum_scale_factor=0.02, autovacuum_analyze_scale_factor=0.02);
@@ -88,13 +90,14 @@ CREATE INDEX task_child ON generation_task (id) WHERE status = 'WAITING'::task_s
 CREATE INDEX task_content ON generation_task (id) WHERE finished_at IS NOT NULL AND purged_at IS NULL;
 CREATE INDEX task_customer ON generation_task (kind, COALESCE(customer, ''::text), files_host, priority, turn) WHERE status = 'PENDING'::task_status AND due AND turn > 0;
 CREATE UNIQUE INDEX task_dedupe ON generation_task (dedupe_key) WHERE dedupe_key IS NOT NULL;
+CREATE INDEX task_deferred ON generation_task (COALESCE(customer, ''::text), priority, id, COALESCE(job_id, 0::bigint), COALESCE(deferred_at, '-infinity'::timestamp with time zone)) WHERE (reason = ANY ('{budget,reserved}'::text[])) AND finished_at IS NULL;
 CREATE INDEX task_due ON generation_task (kind, files_host, priority, turn, id) WHERE status = 'PENDING'::task_status AND due;
 CREATE INDEX task_failing ON generation_task (id) WHERE last_error IS NOT NULL AND finished_at IS NULL;
 CREATE INDEX task_files ON generation_task (files_host, kind) WHERE status = 'PENDING'::task_status AND due AND files_host <> ''::text;
 CREATE INDEX task_found ON generation_task (kind, status, id);
 CREATE INDEX task_in_flight ON generation_task (kind, id) WHERE status = ANY (ARRAY['RUNNING'::task_status, 'SUBMITTED'::task_status]);
 CREATE INDEX task_job ON generation_task (job_id) WHERE job_id IS NOT NULL;
-CREATE INDEX task_job_open ON generation_task (job_id) WHERE job_id IS NOT NULL AND finished_at IS NULL;
+CREATE INDEX task_job_open ON generation_task (job_id, due) WHERE job_id IS NOT NULL AND finished_at IS NULL;
 CREATE INDEX task_owner ON generation_task (customer, id) WHERE customer IS NOT NULL;
 CREATE INDEX task_parked ON generation_task (kind, id) WHERE status = 'OUTCOME_UNKNOWN'::task_status;
 CREATE INDEX task_request ON generation_task (remote_request_id COLLATE "C") WHERE remote_request_id IS NOT NULL;
@@ -370,6 +373,18 @@ CREATE TABLE cost_correction (
 	billed numeric NOT NULL,
 	PRIMARY KEY (id)
 );
+CREATE CONSTRAINT TRIGGER bill_corrected AFTER INSERT ON cost_correction DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
+    EXECUTE FUNCTION bill_corrected();
+
+CREATE TABLE deferral (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	task_id bigint NOT NULL,
+	kind text NOT NULL,
+	detail text NOT NULL,
+	deferred_at timestamp with time zone NOT NULL,
+	PRIMARY KEY (id)
+);
+CREATE INDEX deferral_queue ON deferral (kind, hashtext(detail));
 
 CREATE TABLE duration (
 	kind text NOT NULL,
@@ -431,6 +446,7 @@ CREATE TABLE host (
 	free_bytes bigint,
 	retain_content_s integer,
 	retain_tasks_s integer,
+	conf_digest text,
 	PRIMARY KEY (owner)
 );
 
@@ -646,6 +662,7 @@ CREATE TABLE past_attempt (
 	tariff text,
 	cost_announced numeric,
 	cost_provisional numeric,
+	cost_uncorrected numeric,
 	PRIMARY KEY (id),
 	FOREIGN KEY (task_id) REFERENCES generation_task(id)
 );
@@ -709,6 +726,7 @@ CREATE TABLE recent_bill (
 	is_quoted boolean NOT NULL,
 	ratio numeric NOT NULL,
 	at timestamp with time zone NOT NULL,
+	excess numeric,
 	PRIMARY KEY (tariff, owner, task_id)
 );
 CREATE INDEX recent_bill_at ON recent_bill (at);
@@ -1056,6 +1074,20 @@ CREATE TABLE vendor_batch (
 CREATE INDEX vendor_batch_open ON vendor_batch (kind) WHERE is_open;
 CREATE TRIGGER inherit_error AFTER INSERT ON vendor_batch FOR EACH ROW
     EXECUTE FUNCTION inherit_error();
+
+CREATE TABLE wakeup (
+	id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+	customer text NOT NULL,
+	job_id bigint,
+	kind text,
+	reason text,
+	tariff text,
+	remaining numeric,
+	requested_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+	served_at timestamp with time zone NOT NULL DEFAULT '-infinity'::timestamp with time zone,
+	PRIMARY KEY (id)
+);
+CREATE INDEX wakeup_turn ON wakeup (served_at, id);
 
 CREATE TYPE api_client AS (
 	name text,

@@ -177,6 +177,8 @@ static const struct reason reasons[] = {
 	    "was sent." },
 	{ NULL, "mark_lost", "The database's permission to send was lost; "
 	    "nothing was sent." },
+	{ NULL, "gateway_silent", "Its caller's gateway does not respond; the "
+	    "call waits up to 30 seconds for it, and nothing was sent." },
 	{ NULL, "gate_refused", "The last check before sending failed; nothing "
 	    "was sent." },
 	{ NULL, "deadman_failed", "The host could not arm the timer that ends "

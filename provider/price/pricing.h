@@ -38,6 +38,8 @@ struct bound {
 /* tariff.c */
 void		 tariff_digest(const struct provider *,
 		    const struct task_context *, char ret[TARIFF_TEXT]);
+/* Covers the rules for bounds and quotes, which estimates.c leaves out. */
+uint64_t	 tariff_rules_digest(const struct provider *);
 
 /* list_price.c */
 

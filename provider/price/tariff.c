@@ -52,3 +52,16 @@ tariff_digest(const struct provider *p, const struct task_context *task,
 	add_slice(&hash, slice_of(p->quote_cost.scale));
 	(void)snprintf(ret, TARIFF_TEXT, "%016llx", (unsigned long long)hash);
 }
+
+uint64_t
+tariff_rules_digest(const struct provider *p)
+{
+	uint64_t	 hash = 0;
+
+	for (size_t i = 0; i < p->cost.bounds.count; i++)
+		add_slice(&hash, slice_of(p->cost.bounds.v[i]));
+	add_terms(&hash, &p->quote_cost.values);
+	add_slice(&hash, slice_of(p->quote_cost.scale));
+	add_slice(&hash, slice_of(p->cost.scale));
+	return hash;
+}

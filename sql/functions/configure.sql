@@ -12,9 +12,15 @@ AS $$
 DECLARE
 	v_changed	text[];
 	v_others	text;
+	v_digest	text := md5(p_conf::text);
+	v_is_new	boolean;
 	v_old		jsonb := (SELECT jsonb_object_agg(b.name, b.by_host)
 			    FROM payonce.budget b);
 BEGIN
+	-- Any change may be one of a price.  A mere reconnect leaves waiting tasks alone.
+	UPDATE payonce.host h SET conf_digest = v_digest
+	 WHERE h.owner = p_host AND h.conf_digest IS DISTINCT FROM v_digest;
+	v_is_new := FOUND;
 	-- A guest's budgets must not replace those of the runs.
 	IF payonce.guest_of(p_host) IS NOT NULL THEN
 		p_conf := jsonb_set(p_conf, '{budgets}', (SELECT coalesce(
@@ -138,10 +144,8 @@ BEGIN
 			  AND (o.per, o.currency, o.kind, o.provider, o.job_id)
 			    IS NOT DISTINCT FROM
 			    (b.per, b.currency, b.kind, b.provider, b.job_id));
-		PERFORM payonce.end_budget_holds(p_host, NULL);
-		UPDATE payonce.generation_task t
-		   SET due = true, run_at = clock_timestamp()
-		 WHERE t.status = 'PENDING' AND NOT t.due
-		   AND t.reason IN ('budget', 'reserved');
+	END IF;
+	IF v_is_new OR v_changed IS NOT NULL THEN
+		PERFORM payonce.wake_tasks(p_host, NULL);
 	END IF;
 END $$;

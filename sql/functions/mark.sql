@@ -16,7 +16,8 @@ BEGIN
 	       idempotency_expires_at = payonce.window_end(p_now, c.idem_ttl_s),
 	       lookup_until = payonce.window_end(p_now, c.lookup_s),
 	       (cost_bound, cost_estimated, currency, is_guess, cost_source, cost_expected,
-		expected_currency, tariff, cost_announced, cost_provisional) = ROW(cost.*),
+		expected_currency, tariff, cost_announced, cost_provisional,
+		cost_uncorrected) = ROW(cost.*),
 	       cost_partial = NULL, reason = NULL, detail = NULL, trace_id = NULL, updated_at = p_now
 	  FROM unnest(p_changes) c, payonce.cost_at_mark(c, p_reserved->c.id::text) cost
 	 WHERE c.op = 'mark' AND t.id = c.id
@@ -80,7 +81,6 @@ BEGIN
 	-- The refused rows are no longer due, so the others are gathered without them.
 	IF cardinality(v_refused) > 0 THEN
 		PERFORM payonce.requeue_rows(v_host, v_ids, 'batch_unsent', 'released');
-		PERFORM payonce.await_vendor_batches(b.kind);
 		RETURN false;
 	END IF;
 	SELECT p.cost / 2 AS cost, p.currency INTO e FROM payonce.generation_task t,

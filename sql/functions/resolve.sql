@@ -152,7 +152,7 @@ BEGIN
 	    submitted_at, remote_request_id, poll_url, result_url, cancel_url,
 	    cost_estimated, cost_actual, currency, result, action,
 	    superseded_by, note, trace_id, expected_currency, tariff,
-	    cost_announced, cost_provisional)
+	    cost_announced, cost_provisional, cost_uncorrected)
 	VALUES (v.id, v.attempt, v.status, v.reason, v.detail, v.provider,
 	    v.model, v.own_id, v.idempotency_key, v.idempotency_expires_at,
 	    v.lookup_until, v.submit_started_at, v.submitted_at,
@@ -161,7 +161,7 @@ BEGIN
 	    THEN coalesce(p_cost, v.cost_actual) ELSE v.cost_actual END,
 	    coalesce(v.currency, p_currency), v.result, p_action,
 	    p_actor, p_note, v.trace_id, v.expected_currency,
-	    v.tariff, v.cost_announced, v.cost_provisional);
+	    v.tariff, v.cost_announced, v.cost_provisional, v.cost_uncorrected);
 	PERFORM payonce.count_server_errors(ARRAY[v.id]);
 END $$;
 

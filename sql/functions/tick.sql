@@ -46,7 +46,8 @@ CREATE TRIGGER task_take_turn
 -- tick() is what an idle supervisor asks, once a second: it makes due what was
 -- scheduled until now, lets children go that nobody else could, and says of
 -- each kind what there is to do.
--- next_ms: until the next scheduled task; NULL: there is none.
+-- next_ms: until the next scheduled task; NULL: there is none.  It is 0 while a
+-- backlog is being deferred or woken.
 -- is_late, only with p_in_flight: a lease has run out, take_over() finds it.
 -- It is also set if a parked task is to be rechecked (recheck.sql).
 -- head: where the due tasks begin.  While an old snapshot lives, the server keeps
@@ -74,6 +75,7 @@ DECLARE
 	v_floor	bigint := payonce.barrier_floor();
 	v_last	bigint;
 	v_next	bigint;
+	v_moved	int;
 	v_host	text := payonce.host_of(p_owner);
 	v_stopped payonce.stopped := payonce.stopped_work();
 	v_rechecks text[] := payonce.recheck_kinds(v_host, v_live, v_floor);
@@ -94,6 +96,7 @@ BEGIN
 		PERFORM payonce.settle_probes();
 		PERFORM payonce.probe_queues(v_host, p_kinds, v_floor);
 	END IF;
+	v_moved := payonce.continue_wakeups(1000) + payonce.continue_deferrals(1000);
 	UPDATE payonce.generation_task t SET due = true
 	  FROM (SELECT s.id FROM unnest(p_kinds) AS k(kind)
 		 CROSS JOIN LATERAL (
@@ -145,12 +148,12 @@ BEGIN
 		 ORDER BY 1, 2, 3
 		ON CONFLICT (kind, files_host, priority) DO UPDATE
 		   SET turn = EXCLUDED.turn WHERE q.turn < EXCLUDED.turn)
-	SELECT k.kind, (
+	SELECT k.kind, CASE WHEN v_moved > 0 THEN 0 ELSE (
 		SELECT greatest(0, ceil(extract(epoch FROM t.run_at - v_now)
 		    * 1000))::bigint
 		  FROM payonce.generation_task t
 		 WHERE t.kind = k.kind AND t.status = 'PENDING' AND NOT t.due
-		 ORDER BY t.run_at LIMIT 1),
+		 ORDER BY t.run_at LIMIT 1) END,
 	    k.kind = ANY (v_rechecks) OR p_in_flight AND EXISTS (
 		SELECT FROM payonce.generation_task t
 		 WHERE t.kind = k.kind AND t.status IN ('RUNNING', 'SUBMITTED')

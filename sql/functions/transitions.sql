@@ -125,7 +125,7 @@ BEGIN
 			WHEN c.is_counted AND t.requeues >= c.max_requeues THEN 'FAILED'
 			ELSE 'PENDING' END::payonce.task_status AS becomes,
 		    -- "budget" says more than that the mark was lost.
-		    c.reason = 'mark_lost' AND t.reason IN ('budget', 'reserved')
+		    c.reason = 'mark_lost' AND t.reason IN ('budget', 'reserved', 'gateway_silent')
 			AND t.cancel_requested_at IS NULL AS keeps_reason
 		  FROM unnest(p_changes) c JOIN payonce.generation_task t USING (id)
 		 -- A saved result is proof that the request was sent.

@@ -194,6 +194,10 @@ put_kind(struct buf *out, const struct conf *conf, const struct conf_kind *k)
 		err = buf_printf(out, ",\"find_lag_s\":%d,\"has_find\":%s",
 		    provider_find_lag_s(p->provider),
 		    provider_has_find(p->provider) ? "true" : "false");
+	/* If it changes, payonce.configure() wakes the deferred tasks. */
+	if (err == 0 && p != NULL)
+		err = buf_printf(out, ",\"price_rules\":%llu",
+		    (unsigned long long)tariff_rules_digest(p->provider));
 	/* The -1 of a file without that key becomes 0. */
 	if (err == 0 && p != NULL)
 		err = buf_printf(out, ",\"fetch_within_s\":%d",

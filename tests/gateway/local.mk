@@ -23,6 +23,7 @@ FULL_TESTS += tests/gateway/t_recorded.py
 CI_TESTS += tests/gateway/t_sdks.py
 TESTS += tests/gateway/t_choice.py tests/gateway/t_reads.py
 CI_TESTS += tests/gateway/t_timers.sh
+FULL_TESTS += tests/gateway/t_resuming.py
 gateway_clients = \
 	tests/gateway/clients/accounts.mjs \
 	tests/gateway/clients/ai.mjs \
@@ -76,6 +77,7 @@ EXTRA_DIST += \
 	tests/gateway/t_recorded.py \
 	tests/gateway/t_recovered.py \
 	tests/gateway/t_refusals.py \
+	tests/gateway/t_resuming.py \
 	tests/gateway/t_reuse.py \
 	tests/gateway/t_routing.py \
 	tests/gateway/t_runs.py \

@@ -303,6 +303,80 @@ class Corrections(Case):
         self.assertLessEqual(counts[-1], counts[15])
 
 
+class Proportion(Case):
+    def test_a_typed_cost_yields_no_ratio(self):
+        limit(10)
+        chat = Request(unbounded(0.001, 0.58)).lose()
+        for action in "failed", "succeeded", "adopt":
+            title = Request(firm(0.0004)).lose()
+            db.execute("SELECT payonce.resolve(%s, %s, 'ann', 'why', %s, '{}', 0.01)", title["id"], action, action)
+            self.assertEqual(title.counts(), 0.01)
+        self.assertEqual([chat.counts(), notes()], [0.58, []])
+        self.assertEqual(db.execute("SELECT payonce.dearest_bill('p', 'm', 'USD')"), "0.01")
+        # The adopted task's real bill does.
+        title.lease["token"] = title["lease_token"]
+        title.bill(0.0008)
+        self.assertEqual(Request(firm(0.001)).counts(), 0.002)
+
+    def test_a_bill_adds_at_most_twenty_times_its_excess(self):
+        limit(100)
+        lost = Request(unbounded(0.001, 0.58)).lose()
+        Request(firm(0.001)).bill(0.011)
+        later = [Request(firm(amount)).counts() for amount in (0.001, 0.02, 1)]
+        self.assertEqual([lost.counts(), *later], [0.78, 0.011, 0.22, 1.2])
+        self.assertEqual(Request(unbounded(0.001, 0.58)).counts(), 0.78)
+        self.assertEqual(Request(listed(1)).lose()["(payonce.decision_price(t, true)).cost"], 1.2)
+
+    def test_bills_are_ranked_by_what_they_add(self):
+        for _ in range(3):
+            Request(firm(0.001), "a").bill(0.011)
+            Request(firm(1), "a").bill(1.5)
+        for name in "a", "b":
+            self.assertEqual([Request(firm(amount), name).counts() for amount in (0.002, 4)], [0.022, 6])
+
+    def test_lost_requests_fall_when_bills_refute_the_correction(self):
+        limit(100)
+        lost = [Request(firm(1)).lose(), Request(firm(1) | {"cost": 1.25}).lose()]
+        for name in "abc":
+            Request(firm(1), name).bill(3)
+        lost += [Request(firm(1)).lose().requeue(), Request(unbounded(0.1)).lose()]
+        for _ in range(8):
+            self.assertEqual([r.counts() for r in lost], [3, 3, 3, 6])
+            Request(firm(1), "d").bill(1)
+        self.assertEqual([r.counts() for r in lost], [1, 1.25, 1, 2])
+
+    def test_expiry_is_no_refutation(self):
+        lost = Request(firm(1)).lose()
+        for _ in range(3):
+            Request(firm(1), "a").bill(3)
+        pass_days(20)
+        for _ in range(7):
+            Request(firm(1), "a").bill(1)
+        pass_days(12)
+        self.assertEqual([lost.counts(), Request(listed(1)).counts()], [3, 1])
+
+    def test_a_lost_request_that_took_the_rest_falls_and_others_resume(self):
+        limit(5, customer="a")
+        for _ in range(3):
+            Request(firm(1), "b").bill(3)
+        lost, refused = Request(unbounded(0.1), "a").lose(), Request(firm(1), "a")
+        self.assertEqual([lost.counts(), refused["due"]], [5, False])
+        for _ in range(8):
+            Request(firm(1), "b").bill(1)
+        db.execute("SELECT payonce.tick('a', '{clip}', false)")
+        self.assertEqual([lost.counts(), refused["due"]], [2, True])
+
+    def test_a_refusal_names_the_parked_tasks_in_its_way(self):
+        limit(3, customer="*")
+        Request(firm(1), "other").lose()
+        lost = Request(firm(2), "a").lose()
+        note = f"parked tasks, such as task {lost['id']}, use 2.00 USD"
+        self.assertIn(note, Request(firm(2), "a")["detail"])
+        Request(firm(1), "a").bill(1)
+        self.assertIn(note, Request(firm(2), "a")["detail"])
+        self.assertNotIn("parked", Request(firm(2.5), "a")["detail"])
+
+
 class MissingFees(Case):
     def test_the_priced_part_is_a_lower_bound(self):
         tools = unbounded(0.01) | {"guess": 0.01, "caveat": "tools", "cost": 0.01}

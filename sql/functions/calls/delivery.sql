@@ -49,26 +49,29 @@ BEGIN
 	       dedupe_key = NULL, lease_owner = NULL, lease_expires_at = NULL,
 	       finished_at = clock_timestamp(), updated_at = clock_timestamp()
 	 WHERE t.id = ANY (p_ids);
-	PERFORM payonce.settle(p_host, p_ids, NULL, true);
+	PERFORM payonce.settle(p_host, p_ids, NULL, p_host IS NULL);
 END $$;
 
 -- Cancels the tasks that are about to be marked although nobody can receive their
 -- response: calls without a key whose caller or gateway is gone.  Until then
 -- they keep their place in the queue for a retry.  p_changes is that of write().
+-- If the gateway may return, the task goes back to the queue for a second instead.
+-- Returns the changes without the marks of those tasks.
 CREATE OR REPLACE FUNCTION payonce.cancel_abandoned(p_host text, p_changes payonce.change[])
-RETURNS void
+RETURNS payonce.change[]
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	v_ids	bigint[];
+	v_ids		bigint[];
+	v_silent	bigint[];
 BEGIN
 	-- Most calls are too young for gateway_is_gone(), or no calls at all.
 	IF NOT EXISTS (SELECT FROM unnest(p_changes) a
 	    JOIN payonce.call c ON c.task_id = a.id
 	   WHERE a.op = 'mark' AND (c.gateway IS NULL
 	      OR c.made_at < payonce.gateway_cutoff())) THEN
-		RETURN;
+		RETURN p_changes;
 	END IF;
 	v_ids := ARRAY(SELECT t.id FROM unnest(p_changes) a
 	    JOIN payonce.call c ON c.task_id = a.id
@@ -85,7 +88,19 @@ BEGIN
 		 ORDER BY p.id DESC LIMIT 1), t.dedupe_key IS NULL
 		OR payonce.run_is_left(t.job_id, t.dedupe_key))
 	     FOR NO KEY UPDATE OF c SKIP LOCKED);
-	PERFORM payonce.cancel_unsent_calls(p_host, v_ids);
+	IF v_ids = '{}' THEN
+		RETURN p_changes;
+	END IF;
+	v_silent := ARRAY(SELECT t.id FROM payonce.call c
+	    JOIN payonce.generation_task t ON t.id = c.task_id
+	   WHERE c.task_id = ANY (v_ids) AND payonce.caller_may_wait(c, t.job_id, t.dedupe_key));
+	UPDATE payonce.generation_task t
+	   SET reason = 'gateway_silent', detail = NULL, due = false,
+	       run_at = clock_timestamp() + interval '1 second'
+	 WHERE t.id = ANY (v_silent);
+	PERFORM payonce.cancel_unsent_calls(p_host,
+	    ARRAY(SELECT unnest(v_ids) EXCEPT SELECT unnest(v_silent)));
+	RETURN ARRAY(SELECT c FROM unnest(p_changes) c WHERE c.id <> ALL (v_silent));
 END $$;
 
 -- Those of these calls whose task is in flight, but has no host that works on it.
@@ -127,6 +142,24 @@ BEGIN
 	    < (SELECT min(nullif((h.kinds->>p_kind)::int, 0))
 		 FROM payonce.host h WHERE h.left_at IS NULL)
 	    THEN interval '15 seconds' ELSE interval '2 seconds' END;
+END $$;
+
+-- The oldest due task of a kind.  Only task_found has this order.  A deferred backlog
+-- may come first there, and then the tasks that are next in turn stand for the queue.
+CREATE OR REPLACE FUNCTION payonce.queue_head(p_kind text) RETURNS bigint
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_sort = off
+    SET enable_incremental_sort = off
+AS $$
+BEGIN
+	RETURN coalesce(
+	    (SELECT o.id FROM (SELECT t.id, t.due FROM payonce.generation_task t
+		WHERE t.kind = ANY (ARRAY[p_kind]) AND t.status = 'PENDING'
+		ORDER BY t.kind, t.status, t.id LIMIT 100) o WHERE o.due LIMIT 1),
+	    (SELECT min(o.id) FROM (SELECT t.id FROM payonce.generation_task t
+		WHERE t.kind = p_kind AND t.status = 'PENDING' AND t.due
+		ORDER BY t.files_host, t.priority, t.turn, t.id LIMIT 100) o));
 END $$;
 
 -- Cancels those of these calls that wait for a budget or a held kind, since nobody
@@ -216,8 +249,7 @@ BEGIN
 				    ELSE q.run_at < now() - payonce.call_patience(t.kind)
 				    END FROM (SELECT o.run_at
 				  FROM payonce.generation_task o
-				 WHERE o.kind = t.kind AND o.status = 'PENDING'
-				   AND (o.due OR o.id = t.id) ORDER BY o.id LIMIT 1) q)
+				 WHERE o.id = least(t.id, payonce.queue_head(t.kind))) q)
 			   FOR NO KEY UPDATE SKIP LOCKED);
 		IF FOUND THEN	-- the task number must survive a crash
 			PERFORM set_config('synchronous_commit', NULL, true);

@@ -89,3 +89,26 @@ BEGIN
 	    OR EXISTS (SELECT FROM payonce.incarnation i
 		WHERE i.noted_at > v_seen AND i.lifted_at IS NOT NULL);
 END $$;
+
+-- Whether this call's caller may still wait at a gateway that has been silent for less than
+-- 30 seconds.  A gateway that was replaced has no lease, and one that has missed a failover
+-- will not return.  A run's callers are in run_call; p_job and p_key are the task's.
+CREATE OR REPLACE FUNCTION payonce.caller_may_wait(c payonce.call, p_job bigint, p_key text)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_gateways	int[] := ARRAY[c.gateway];
+BEGIN
+	IF payonce.run_of(p_key) IS NOT NULL THEN
+		v_gateways := v_gateways || ARRAY(SELECT r.gateway FROM payonce.run_call r
+		    WHERE r.job_id = p_job AND r.print = payonce.run_print_of(p_key)
+		      AND r.n = payonce.run_n_of(p_key));
+	END IF;
+	RETURN EXISTS (SELECT FROM payonce.gateway_lease l
+	    WHERE l.gateway = ANY (v_gateways)
+	      AND l.renewed_at > clock_timestamp() - interval '30 seconds'
+	      AND (l.gateway = c.gateway OR l.renewed_at <= payonce.gateway_cutoff())
+	      AND NOT EXISTS (SELECT FROM payonce.incarnation i
+		WHERE i.noted_at > l.renewed_at AND i.lifted_at IS NOT NULL));
+END $$;

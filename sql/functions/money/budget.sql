@@ -5,22 +5,6 @@
 -- and two marks under one budget wait for each other.  So what a killed process
 -- had reserved is free again as soon as its task is.
 
--- Kinds that wait for that budget, or for any (NULL), try again.
-CREATE OR REPLACE FUNCTION payonce.end_budget_holds(p_host text, b payonce.budget)
-RETURNS void
-LANGUAGE sql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-	WITH h AS (
-		DELETE FROM payonce.kind_hold h
-		 WHERE h.reason = 'budget' AND (b.kind IS NULL OR h.kind = b.kind)
-		   AND (b.provider IS NULL OR b.provider = (SELECT k.provider
-			FROM payonce.kind k WHERE k.kind = h.kind))
-		RETURNING h.kind)
-	INSERT INTO payonce.kind_event (kind, action, reason, actor)
-	SELECT h.kind, 'released', 'budget', p_host FROM h
-$$;
-
 -- An amount in a sentence: two digits behind the point, or as many as it has.
 CREATE OR REPLACE FUNCTION payonce.amount(p numeric) RETURNS text
 LANGUAGE sql IMMUTABLE AS $$
@@ -125,23 +109,18 @@ END $$;
 -- same customer or job has waiting goes aside with it, so that others are not
 -- behind it.  No lock of a task is waited for.  p_used: NULL, where the budget
 -- does not count what the task costs (p_money).
--- Its plan is made for this budget: one for all of them, as write() has it, walks
--- over the whole queue, and all marks wait meanwhile.
+-- p_note is added to the explanation.
 CREATE OR REPLACE FUNCTION payonce.wait_for_budget(p_host text,
     t payonce.generation_task, b payonce.budget, p_used numeric,
-    p_cost numeric, p_money text) RETURNS void
+    p_cost numeric, p_money text, p_note text DEFAULT NULL) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
-    SET plan_cache_mode = force_custom_plan
 AS $$
 DECLARE
 	v_until	timestamptz := CASE WHEN p_used IS NULL THEN 'infinity'
 	    ELSE payonce.period_end(b.per) END;
 	v_why	text := format('budget %s%s', b.name, CASE WHEN b.customer
 	    IS NOT NULL THEN ' of ' || t.customer ELSE '' END);
-	-- Those who waited for reservations now wait for the same as this task.
-	v_waiters int[] := ARRAY[hashtext(payonce.reserved_detail(b, t.customer)),
-	    hashtext(payonce.trial_detail(b, t.customer))];
 BEGIN
 	v_why := CASE WHEN p_used IS NULL THEN format('%s limits %s, and this '
 	    'costs about %s %s; it continues when a budget with the same `of` '
@@ -154,6 +133,7 @@ BEGIN
 	    WHEN isfinite(v_until) THEN 'at ' || to_char(v_until
 	    AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI "UTC"')
 	    ELSE 'when somebody raises it' END) END;
+	v_why := concat(v_why, p_note);
 	UPDATE payonce.alert a SET waits_for = least(a.waits_for, p_cost)
 	 WHERE a.budget = b.name AND a.step = '100 %' AND p_used IS NOT NULL
 	   AND a.customer = CASE WHEN b.customer IS NULL THEN ''
@@ -178,20 +158,12 @@ BEGIN
 		WHEN v_until IS NULL THEN u.run_at
 		ELSE clock_timestamp() + interval '1 day' END,
 	       due = u.due AND v_until IS NULL,
-	       wait_budget = b.name,
+	       wait_budget = b.name, deferred_at = clock_timestamp(),
 	       wait_cause = CASE WHEN p_used IS NULL THEN 'currency' ELSE 'limit' END,
 	       -- what comes back together takes turns with the others again
 	       turn = CASE WHEN v_until IS NULL THEN u.turn ELSE 0 END
-	 WHERE u.id IN (
-		SELECT s.id FROM payonce.generation_task s
-		 WHERE s.id = t.id OR (s.reason = 'reserved' AND NOT s.due
-		   AND s.finished_at IS NULL AND s.kind = t.kind
-		   AND hashtext(s.detail) = ANY (v_waiters)) OR (v_until IS NOT NULL
-		   AND s.kind = t.kind AND s.status = 'PENDING' AND s.due
-		   AND (b.customer IS NULL
-		    OR (coalesce(s.customer, '') = t.customer AND s.turn > 0))
-		   AND (b.job_id IS NULL OR s.job_id = t.job_id))
-		 LIMIT 10000 FOR NO KEY UPDATE SKIP LOCKED);
+	 WHERE u.id = t.id;
+	PERFORM payonce.request_deferral(t.id);
 END $$;
 
 -- What was reserved may come free: a task fails without a bill, costs less than
@@ -226,22 +198,8 @@ BEGIN
 		 WHERE (a.budget, a.customer, a.since, a.step)
 			= (v.budget, v.customer, v.since, v.step);
 		CONTINUE WHEN NOT v.is_current OR v.free < v.waits_for;
-		IF num_nonnulls(b.customer, b.job_id) = 0 THEN
-			PERFORM payonce.end_budget_holds(p_host, b);
-		ELSE
-			UPDATE payonce.generation_task t
-			   SET due = true, run_at = clock_timestamp()
-			 WHERE t.id IN (
-				SELECT s.id FROM payonce.generation_task s
-				 WHERE s.status = 'PENDING' AND NOT s.due
-				   AND s.reason = 'budget'
-				   AND (b.kind IS NULL OR s.kind = b.kind)
-				   AND (b.job_id IS NULL OR s.job_id = b.job_id)
-				   AND (v.owner IS NULL OR s.customer = v.owner)
-				 ORDER BY s.priority, s.id
-				 -- NULL: all, where they cost nothing
-				 LIMIT ceil(v.free / nullif(v.waits_for, 0))
-				   FOR NO KEY UPDATE SKIP LOCKED);
-		END IF;
+		b.customer := v.owner;
+		-- One task more than fits is woken, since its refusal sets waits_for again.
+		PERFORM payonce.wake_tasks(p_host, b, floor(v.free / nullif(v.waits_for, 0)) + 1);
 	END LOOP;
 END $$;

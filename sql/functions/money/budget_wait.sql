@@ -1,4 +1,13 @@
 -- budget_wait.sql - defers the tasks that do not fit a budget, and resumes them.
+--
+-- A refused task is deferred at once; its writer has locked it.  If the queue behind it
+-- would be refused too, a deferral is recorded, and that queue follows in portions: a small
+-- one under the budgets' lock, and the rest in tick().  No limit depends on this, since each
+-- mark is checked.  wakeup.sql ends a wait early.
+
+-- How many queued tasks a transaction may defer or wake while it holds the budgets' lock.
+CREATE OR REPLACE FUNCTION payonce.locked_portion() RETURNS int
+LANGUAGE sql IMMUTABLE RETURN 200;
 
 -- Defers one task, without holding its kind or its customer's other tasks.
 CREATE OR REPLACE FUNCTION payonce.defer_for_budget(p_id bigint,
@@ -9,10 +18,144 @@ AS $$
 BEGIN
 	UPDATE payonce.generation_task t
 	   SET reason = 'budget', detail = p_why, due = false, turn = 0,
-	       wait_budget = b.name, wait_cause = p_cause,
+	       wait_budget = b.name, wait_cause = p_cause, deferred_at = clock_timestamp(),
 	       run_at = least(p_until, clock_timestamp() + interval '1 day')
-	 WHERE t.id = (SELECT s.id FROM payonce.generation_task s
-		WHERE s.id = p_id FOR NO KEY UPDATE SKIP LOCKED);
+	 WHERE t.id = p_id;
+END $$;
+
+-- The queue behind this task, which has just been deferred, is to wait like it.
+CREATE OR REPLACE FUNCTION payonce.request_deferral(p_id bigint) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	INSERT INTO payonce.deferral (task_id, kind, detail, deferred_at)
+	SELECT t.id, t.kind, t.detail, t.deferred_at FROM payonce.generation_task t
+	 WHERE t.id = p_id AND NOT EXISTS (SELECT FROM payonce.deferral d
+		WHERE d.kind = t.kind AND hashtext(d.detail) = hashtext(t.detail));
+END $$;
+
+-- Whether the queued task s would be refused like t, which has a model only if the refusal
+-- is limited to that.  The planner inlines this function.
+CREATE OR REPLACE FUNCTION payonce.shares_refusal(s payonce.generation_task,
+    t payonce.generation_task) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT (s.kind = t.kind AND s.status = 'PENDING'
+	    -- A task that was ordered or woken since then gets its own try.
+	    AND s.run_at <= t.deferred_at
+	    AND (s.model = t.model) IS NOT FALSE) IS TRUE
+$$;
+
+-- Locks the first due tasks that budget b would refuse like t.  Each scope has its own
+-- statement, so that no other customer's or job's queue is read.
+CREATE OR REPLACE FUNCTION payonce.lock_queue(t payonce.generation_task, b payonce.budget,
+    p_limit int) RETURNS bigint[]
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_bitmapscan = off SET enable_sort = off SET enable_incremental_sort = off
+AS $$
+BEGIN
+	IF b.job_id IS NOT NULL THEN
+		-- A wakeup that finds t must also find these, so they have t's customer.
+		RETURN ARRAY(SELECT s.id FROM payonce.generation_task s
+		    WHERE s.job_id = t.job_id AND s.finished_at IS NULL AND s.due >= true
+		      AND s.customer IS NOT DISTINCT FROM t.customer AND payonce.shares_refusal(s, t)
+		    ORDER BY s.due LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED);
+	ELSIF b.customer IS NOT NULL THEN
+		-- With a plain equality for the customer, task_due would have this order too.
+		RETURN ARRAY(SELECT s.id FROM payonce.generation_task s
+		    WHERE s.kind = t.kind AND s.status = 'PENDING' AND s.due AND s.turn > 0
+		      AND coalesce(s.customer, '') BETWEEN t.customer AND t.customer
+		      AND payonce.shares_refusal(s, t)
+		    ORDER BY coalesce(s.customer, ''), s.files_host, s.priority, s.turn
+		    LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED);
+	END IF;
+	RETURN ARRAY(SELECT s.id FROM payonce.generation_task s
+	    WHERE s.kind = t.kind AND s.status = 'PENDING' AND s.due AND payonce.shares_refusal(s, t)
+	    ORDER BY s.files_host, s.priority, s.turn, s.id
+	    LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED);
+END $$;
+
+-- Makes at most p_limit tasks wait like the locked task t, and returns their number.
+CREATE OR REPLACE FUNCTION payonce.defer_portion(t payonce.generation_task, p_limit int)
+RETURNS int LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off SET enable_bitmapscan = off
+AS $$
+DECLARE
+	b	payonce.budget := (SELECT o FROM payonce.budget o WHERE o.name = t.wait_budget);
+	v_ids	bigint[] := '{}';
+	v_count	int;
+BEGIN
+	IF b.name IS NULL THEN
+		RETURN 0;
+	END IF;
+	IF t.detail <> payonce.trial_detail(b, t.customer) THEN
+		t.model := NULL;
+	END IF;
+	-- Those that waited for reservations now wait for the limit itself.
+	IF t.reason = 'budget' THEN
+		v_ids := ARRAY(SELECT s.id FROM payonce.generation_task s
+		    WHERE s.reason = 'reserved' AND NOT s.due AND s.finished_at IS NULL
+		      AND hashtext(s.detail) = ANY (ARRAY[
+			hashtext(payonce.reserved_detail(b, t.customer)),
+			hashtext(payonce.trial_detail(b, t.customer))])
+		      AND s.kind = t.kind
+		    ORDER BY hashtext(s.detail) LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED);
+	END IF;
+	-- If t is still due, its kind is held, and the queue stays as it is.
+	IF NOT t.due THEN
+		v_ids := v_ids || payonce.lock_queue(t, b, p_limit - cardinality(v_ids));
+	END IF;
+	UPDATE payonce.generation_task u
+	   SET reason = t.reason, detail = t.detail, due = false, wait_budget = t.wait_budget,
+	       wait_cause = t.wait_cause, deferred_at = t.deferred_at,
+	       run_at = CASE WHEN t.due THEN u.run_at
+		WHEN t.reason = 'budget' THEN t.run_at
+		WHEN u.files_host = payonce.batch_owner()
+		THEN greatest(t.run_at, clock_timestamp() + interval '1 minute')
+		ELSE clock_timestamp() + interval '1 minute' END,
+	       turn = CASE WHEN t.reason = 'budget' AND NOT t.due THEN 0 ELSE u.turn END
+	 WHERE u.id = ANY (v_ids)
+	   -- Each call must get its own refusal.
+	   AND (t.wait_cause <> 'held'
+	    OR NOT EXISTS (SELECT FROM payonce.call c WHERE c.task_id = u.id OFFSET 0));
+	GET DIAGNOSTICS v_count = ROW_COUNT;
+	RETURN v_count;
+END $$;
+
+-- Defers at most p_limit tasks, for the newest deferrals first, and returns their number.
+-- A deferral also ends if its task has moved on or is locked; the next refusal renews it.
+CREATE OR REPLACE FUNCTION payonce.continue_deferrals(p_limit int) RETURNS int
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+DECLARE
+	v_total	int := 0;
+	d	payonce.deferral;
+	t	payonce.generation_task;
+BEGIN
+	FOR d IN SELECT * FROM payonce.deferral o ORDER BY o.id DESC LIMIT p_limit
+	    FOR UPDATE SKIP LOCKED
+	LOOP
+		-- This lock makes a concurrent wakeup outlast our commit.
+		SELECT s.kind, s.model, s.customer, s.job_id, s.reason, s.detail, s.due, s.run_at,
+		    s.wait_budget, s.wait_cause, s.deferred_at
+		  INTO t.kind, t.model, t.customer, t.job_id, t.reason, t.detail, t.due, t.run_at,
+		    t.wait_budget, t.wait_cause, t.deferred_at
+		  FROM payonce.generation_task s
+		 WHERE s.id = d.task_id AND s.deferred_at = d.deferred_at AND s.detail = d.detail
+		   FOR NO KEY UPDATE SKIP LOCKED;
+		IF t.reason IN ('budget', 'reserved') THEN
+			v_total := v_total + payonce.defer_portion(t, p_limit - v_total);
+		END IF;
+		EXIT WHEN v_total = p_limit;
+		DELETE FROM payonce.deferral o WHERE o.id = d.id;
+	END LOOP;
+	RETURN v_total;
 END $$;
 
 -- The detail of a task that waits for reservations, by which it is found again.
@@ -37,7 +180,6 @@ CREATE OR REPLACE FUNCTION payonce.await_reserved(t payonce.generation_task,
 RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
-    SET plan_cache_mode = force_custom_plan
 AS $$
 BEGIN
 	IF p_is_held AND EXISTS (SELECT FROM payonce.call c WHERE c.task_id = t.id) THEN
@@ -53,20 +195,14 @@ BEGIN
 		ELSE 'limit' END,
 	       detail = CASE WHEN p_is_trial THEN payonce.trial_detail(b, t.customer)
 		ELSE payonce.reserved_detail(b, t.customer) END,
-	       run_at = clock_timestamp() + least(interval '1 minute', CASE u.id
-		WHEN t.id THEN interval '2 seconds' + (now() - t.created_at) / 4
-		END)
-	 WHERE u.id = ANY (ARRAY(
-		SELECT s.id FROM payonce.generation_task s
-		 WHERE s.id = t.id OR (p_is_full
-		   AND s.kind = t.kind AND s.status = 'PENDING' AND s.due
-		   AND (NOT p_is_trial OR coalesce(s.model, t.model) IS NOT DISTINCT FROM t.model)
-		   -- Each call must get its own refusal.
-		   AND NOT (p_is_held AND EXISTS (SELECT FROM payonce.call c WHERE c.task_id = s.id))
-		   AND (b.customer IS NULL
-		    OR (coalesce(s.customer, '') = t.customer AND s.turn > 0))
-		   AND (b.job_id IS NULL OR s.job_id = t.job_id))
-		   FOR NO KEY UPDATE SKIP LOCKED));
+	       deferred_at = clock_timestamp(),
+	       -- Each try of a vendor batch costs an upload, so its fallback is late.
+	       run_at = clock_timestamp() + CASE WHEN payonce.is_batch_row(u) THEN interval '10 minutes'
+		ELSE least(interval '1 minute', interval '2 seconds' + (now() - t.created_at) / 4) END
+	 WHERE u.id = t.id;
+	IF p_is_full THEN
+		PERFORM payonce.request_deferral(t.id);
+	END IF;
 END $$;
 
 -- Of the tasks that wait with this detail, the first p_count of each kind try again.
@@ -133,21 +269,6 @@ BEGIN
 	END LOOP;
 END $$;
 
--- Vendor batches hold their reservations for hours, and each try of a row that waits
--- for them costs an upload.  So resume_after() wakes it, and the fallback is late.
-CREATE OR REPLACE FUNCTION payonce.await_vendor_batches(p_kind text) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-AS $$
-BEGIN
-	UPDATE payonce.generation_task u SET run_at = clock_timestamp() + interval '10 minutes'
-	 WHERE u.id = ANY (ARRAY(SELECT s.id FROM payonce.generation_task s
-		WHERE s.reason = 'reserved' AND NOT s.due AND s.finished_at IS NULL
-		  AND s.kind = p_kind AND s.files_host = payonce.batch_owner()
-		  AND s.run_at < clock_timestamp() + interval '2 minutes'
-		  FOR NO KEY UPDATE SKIP LOCKED));
-END $$;
-
 -- The vendor batch of these rows has ended: all that wait for their budgets try again.
 CREATE OR REPLACE FUNCTION payonce.resume_after(p_ids bigint[]) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
@@ -158,14 +279,11 @@ BEGIN
 	    WHERE t.reason = 'reserved' AND NOT t.due AND t.finished_at IS NULL) THEN
 		RETURN;
 	END IF;
-	UPDATE payonce.generation_task u SET due = true, run_at = clock_timestamp()
-	 WHERE u.id = ANY (ARRAY(SELECT s.id FROM payonce.generation_task s
-		WHERE s.reason = 'reserved' AND NOT s.due AND s.finished_at IS NULL
-		  AND hashtext(s.detail) = ANY (ARRAY(
-			SELECT hashtext(payonce.reserved_detail(b, t.customer))
-			  FROM (SELECT DISTINCT g.kind, g.provider, g.customer, g.job_id
-				FROM payonce.generation_task g WHERE g.id = ANY (p_ids)) t,
-			       payonce.budgets_of(payonce.task_head(NULL, t.kind, t.provider,
-				NULL, NULL, NULL, t.customer, t.job_id)) b))
-		  FOR NO KEY UPDATE SKIP LOCKED));
+	PERFORM payonce.request_wakeups(s.customer, s.job_id, s.kind, 'reserved')
+	   FROM (SELECT DISTINCT b.job_id, b.kind,
+		    CASE WHEN b.customer IS NOT NULL THEN t.customer END AS customer
+		  FROM (SELECT DISTINCT g.kind, g.provider, g.customer, g.job_id
+			FROM payonce.generation_task g WHERE g.id = ANY (p_ids)) t,
+		       payonce.budgets_of(payonce.task_head(NULL, t.kind, t.provider,
+			NULL, NULL, NULL, t.customer, t.job_id)) b) s;
 END $$;

@@ -8,6 +8,8 @@
 -- One bill corrects the requests of its own job or customer, and three correct everyone's.
 -- The part of cost_estimated that rests only on the owner's bills is cost_provisional.  It
 -- falls and expires with them, and no other owner's request is refused because of it.
+-- The rest of a correction outlasts its bills, unless later ones refute it.  Then a lost
+-- attempt falls, at most to cost_uncorrected.
 
 -- Those whose requests a bill of this job and customer corrects at once.  The jobs of one
 -- customer share a correction only if they share a limit.
@@ -22,21 +24,44 @@ BEGIN
 	    THEN concat('customer ', md5(p_customer)) END], NULL);
 END $$;
 
--- The ratio by which the requests of these owners count, or NULL if there is no correction.
--- Each owner has its ten latest bills in recent_bill, and the owner '*' has everyone's.
-CREATE OR REPLACE FUNCTION payonce.bill_ratio(p_tariff text, p_owners text[] DEFAULT '{}')
-RETURNS numeric LANGUAGE plpgsql STABLE SECURITY DEFINER
+-- The bills that correct the requests of these owners.  Each owner has its ten latest bills
+-- in recent_bill, and the owner '*' has everyone's.
+CREATE OR REPLACE FUNCTION payonce.excess_bills(p_tariff text, p_owners text[])
+RETURNS payonce.recent_bill[] LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 BEGIN
-	RETURN greatest(
-	    (SELECT max(b.ratio) FROM payonce.recent_bill b
-	      WHERE b.tariff = p_tariff AND b.owner = ANY (p_owners)
-		AND (b.ratio > 1 AND b.at > now() - interval '7 days') IS TRUE),
-	    (SELECT b.ratio FROM payonce.recent_bill b
-	      WHERE b.tariff = p_tariff AND b.owner = '*'
-		AND (b.ratio > 1 AND b.at > now() - interval '31 days') IS TRUE
-	      ORDER BY b.ratio DESC OFFSET 2 LIMIT 1));
+	RETURN ARRAY(SELECT b FROM unnest(p_owners || '{*}') o(owner), LATERAL (
+		SELECT r FROM payonce.recent_bill r
+		 WHERE r.tariff = p_tariff AND r.owner = o.owner
+		   AND (r.ratio > 1 AND r.at > now() - CASE o.owner WHEN '*' THEN interval '31 days'
+			ELSE interval '7 days' END) IS TRUE OFFSET 0) s(b)
+	    ORDER BY o.owner, (b).task_id);
+END $$;
+
+-- The ratios by which these bills correct an announced amount, for their owners and for
+-- everyone; NULL if they do not.  A minimum charge on a tiny request says little about a
+-- large one, so a bill adds at most twenty times its own excess.  Without an amount, that
+-- cap is ignored.  The planner inlines this function.
+CREATE OR REPLACE FUNCTION payonce.ratios_for(p_bills payonce.recent_bill[], p_amount numeric)
+RETURNS TABLE (own numeric, common numeric) LANGUAGE sql IMMUTABLE AS $$
+	SELECT greatest(s.highest, s.ranked[3]), s.ranked[3]
+	  FROM (SELECT max(c.ratio) FILTER (WHERE b.owner <> '*') AS highest,
+		    array_agg(c.ratio ORDER BY c.ratio DESC) FILTER (WHERE b.owner = '*') AS ranked
+		  FROM unnest(p_bills) b,
+		       LATERAL (SELECT least(b.ratio, 1 + 20 * b.excess / nullif(p_amount, 0))) c(ratio)) s
+$$;
+
+-- The ratio by which a request of these owners counts, or NULL if there is no correction.
+CREATE OR REPLACE FUNCTION payonce.bill_ratio(p_tariff text, p_owners text[] DEFAULT '{}',
+    p_amount numeric DEFAULT NULL)
+RETURNS numeric LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_bills	payonce.recent_bill[] := payonce.excess_bills(p_tariff, p_owners);
+BEGIN
+	RETURN (SELECT r.own FROM payonce.ratios_for(v_bills, p_amount) r);
 END $$;
 
 CREATE OR REPLACE FUNCTION payonce.corrected(p_amount numeric, p_ratio numeric)
@@ -58,7 +83,7 @@ $$;
 CREATE OR REPLACE FUNCTION payonce.unbilled_attempts(p_tariff text)
 RETURNS TABLE (task_id bigint, past_id bigint, is_out boolean, kind text, provider text,
     job_id bigint, customer text, currency text, at timestamptz, announced numeric,
-    counted numeric, settled numeric)
+    counted numeric, settled numeric, uncorrected numeric)
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
     SET enable_hashjoin = off SET enable_mergejoin = off
@@ -69,7 +94,7 @@ BEGIN
 	RETURN QUERY
 	SELECT t.id, NULL::bigint, t.status <> 'OUTCOME_UNKNOWN', t.kind, t.provider, t.job_id,
 	    t.customer, t.expected_currency, t.submit_started_at, t.cost_announced,
-	    t.cost_estimated, t.cost_estimated - coalesce(t.cost_provisional, 0)
+	    t.cost_estimated, t.cost_estimated - coalesce(t.cost_provisional, 0), t.cost_uncorrected
 	  FROM payonce.generation_task t
 	 WHERE (t.status IN ('RUNNING', 'SUBMITTED') OR t.status = 'OUTCOME_UNKNOWN')
 	   AND t.tariff = p_tariff AND num_nonnulls(t.cost_actual, t.cost_partial) = 0
@@ -80,34 +105,69 @@ BEGIN
 	UNION ALL
 	SELECT t.id, p.id, false, t.kind, p.provider, t.job_id, t.customer, p.expected_currency,
 	    p.submit_started_at, p.cost_announced, p.cost_estimated,
-	    p.cost_estimated - coalesce(p.cost_provisional, 0)
+	    p.cost_estimated - coalesce(p.cost_provisional, 0), p.cost_uncorrected
 	  FROM payonce.past_attempt p JOIN payonce.generation_task t ON t.id = p.task_id
 	 WHERE p.tariff = p_tariff AND (p.submit_started_at > v_since OR p.cost_provisional > 0)
 	   AND (p.action = 'requeue' AND p.cost_actual IS NULL) IS TRUE
 	   AND p.expected_currency = coalesce(p.currency, p.expected_currency);
 END $$;
 
+-- Ends the capped reservations of lost attempts whose corrected maximum now fits them.
+CREATE OR REPLACE FUNCTION payonce.uncap_refuted(p_tariff text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	DELETE FROM payonce.capped_reservation d WHERE d.task_id = ANY (ARRAY(
+		SELECT c.task_id FROM payonce.capped_reservation c
+		 WHERE c.reserved >= (
+			SELECT greatest(t.cost_uncorrected, payonce.corrected(t.cost_announced,
+			    payonce.bill_ratio(p_tariff, payonce.bill_owners(t.job_id, t.customer),
+				t.cost_announced)))
+			  FROM payonce.generation_task t
+			 WHERE t.id = c.task_id AND t.tariff = p_tariff
+			   AND t.parked_at IS NOT NULL AND t.cost_uncorrected IS NOT NULL)
+		   FOR UPDATE SKIP LOCKED));
+END $$;
+
 -- Writes the current correction into these attempts' cost_estimated, which reports show.
 -- It waits for no row.  Limits do not depend on it, since they use corrected_load().
-CREATE OR REPLACE FUNCTION payonce.recount(p_tariff text) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER
+-- p_is_revised: an earlier bill has been lowered.
+CREATE OR REPLACE FUNCTION payonce.recount(p_tariff text, p_is_revised boolean DEFAULT false)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 DECLARE
-	v_common	numeric := payonce.bill_ratio(p_tariff);
+	-- If none of the ten latest bills has expired, a lower ratio is due to later bills.
+	v_may_fall	boolean := p_is_revised OR (SELECT count(*) >= 10 FROM payonce.recent_bill b
+			    WHERE b.tariff = p_tariff AND b.owner = '*'
+			      AND (b.at > now() - interval '31 days') IS TRUE);
+	v_bills		payonce.recent_bill[];
+	v_ratios	record;
+	v_uncorrected	numeric;
 	v_settled	numeric;
 	v_counted	numeric;
 	a		record;
 BEGIN
+	IF v_may_fall THEN
+		PERFORM payonce.uncap_refuted(p_tariff);
+	END IF;
 	FOR a IN SELECT * FROM payonce.unbilled_attempts(p_tariff) LOOP
-		v_settled := greatest(a.settled, payonce.corrected(a.announced, v_common));
-		v_counted := greatest(v_settled, payonce.corrected(a.announced,
-		    payonce.bill_ratio(p_tariff, payonce.bill_owners(a.job_id, a.customer))));
+		v_bills := payonce.excess_bills(p_tariff, payonce.bill_owners(a.job_id, a.customer));
+		SELECT * INTO v_ratios FROM payonce.ratios_for(v_bills, a.announced);
+		v_uncorrected := coalesce(a.uncorrected, a.settled, a.announced);
+		v_settled := a.settled;
+		IF v_may_fall AND NOT a.is_out AND v_uncorrected < v_settled THEN
+			v_settled := v_uncorrected;
+		END IF;
+		v_settled := greatest(v_settled, payonce.corrected(a.announced, v_ratios.common));
+		v_counted := greatest(v_settled, payonce.corrected(a.announced, v_ratios.own));
 		CONTINUE WHEN (v_counted, v_settled) IS NOT DISTINCT FROM (a.counted, a.settled);
 		v_settled := coalesce(v_settled, a.announced);
 		IF a.past_id IS NULL THEN
 			UPDATE payonce.generation_task t
 			   SET cost_estimated = v_counted, currency = a.currency,
+			       cost_uncorrected = v_uncorrected,
 			       cost_provisional = nullif(v_counted - v_settled, 0)
 			 WHERE t.id = (SELECT s.id FROM payonce.generation_task s
 				WHERE s.id = a.task_id AND (s.submit_started_at = a.at
@@ -116,6 +176,7 @@ BEGIN
 		ELSE
 			UPDATE payonce.past_attempt p
 			   SET cost_estimated = v_counted, currency = a.currency,
+			       cost_uncorrected = v_uncorrected,
 			       cost_provisional = nullif(v_counted - v_settled, 0)
 			 WHERE p.id = (SELECT s.id FROM payonce.past_attempt s
 				WHERE s.id = a.past_id FOR NO KEY UPDATE SKIP LOCKED);
@@ -154,13 +215,12 @@ BEGIN
 		    l.spent + coalesce(sum(c.common - c.counted) FILTER (WHERE NOT a.is_out), 0),
 		    coalesce(sum(c.own - c.common) FILTER (WHERE NOT a.is_out), 0)
 		  INTO l.flying, l.spent, v_provisional
-		  FROM (SELECT r.tariff, payonce.bill_ratio(r.tariff, p_owners) AS own,
-			    payonce.bill_ratio(r.tariff) AS common
+		  FROM (SELECT r.tariff, payonce.excess_bills(r.tariff, p_owners) AS bills
 			  FROM payonce.recent_bill r WHERE r.owner = '*' GROUP BY r.tariff) k,
-		       payonce.unbilled_attempts(k.tariff) a,
+		       payonce.unbilled_attempts(k.tariff) a, payonce.ratios_for(k.bills, a.announced) o,
 		       LATERAL (SELECT coalesce(a.counted, 0),
-			greatest(a.settled, payonce.corrected(a.announced, k.own), 0),
-			greatest(a.settled, payonce.corrected(a.announced, k.common), 0))
+			greatest(a.settled, payonce.corrected(a.announced, o.own), 0),
+			greatest(a.settled, payonce.corrected(a.announced, o.common), 0))
 			c(counted, own, common)
 		 WHERE payonce.budget_counts(b, a.kind, a.provider, a.currency)
 		   AND (a.at AT TIME ZONE 'UTC')::date >= payonce.period_start(b.per)
@@ -168,6 +228,30 @@ BEGIN
 		   AND (b.customer IS NULL OR a.customer = t.customer);
 	END IF;
 	RETURN to_jsonb(l) || jsonb_build_object('provisional', v_provisional);
+END $$;
+
+-- Acts on a change of excess_bills().  Most bills of a vendor that always overbills change
+-- neither the ratios nor their caps; the heartbeat catches up with the amounts in between.
+CREATE OR REPLACE FUNCTION payonce.apply_bills(p_tariff text, p_before payonce.recent_bill[],
+    p_after payonce.recent_bill[], p_is_revised boolean) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_is_changed	boolean;
+	v_has_ended	boolean;
+BEGIN
+	SELECT bool_or((b.own, b.common) IS DISTINCT FROM (a.own, a.common)),
+	    bool_or(num_nulls(a.own, a.common) > num_nulls(b.own, b.common))
+	  INTO v_is_changed, v_has_ended
+	  FROM unnest('{NULL,1000000}'::numeric[]) s(amount),
+	       payonce.ratios_for(p_before, s.amount) b, payonce.ratios_for(p_after, s.amount) a;
+	IF v_is_changed THEN
+		PERFORM payonce.recount(p_tariff, p_is_revised);
+	END IF;
+	IF v_has_ended THEN
+		PERFORM payonce.request_wakeups(NULL, NULL, p_tariff => p_tariff);
+	END IF;
 END $$;
 
 -- Records the ratio of a bill.  A failure may be billed in part, and an amount that lacks a
@@ -182,13 +266,17 @@ DECLARE
 			    THEN v_bill / NEW.cost_announced ELSE 1 END;
 	v_model		text := coalesce(NEW.model, NEW.provider);
 	v_owners	text[];
-	v_before	numeric[];
+	v_before	payonce.recent_bill[];
 	v_is_known	boolean;
 BEGIN
 	IF (NEW.cost_source IN ('quote', 'firm') AND NEW.submit_started_at IS NOT NULL
 	    AND v_bill IS NOT NULL AND coalesce(NEW.currency, 'USD') = NEW.expected_currency
 	    AND (v_ratio > 1 OR OLD.cost_actual > NEW.cost_announced
 		OR (NEW.cost_actual > 0 AND NEW.status NOT IN ('FAILED', 'CANCELED')))) IS NOT TRUE THEN
+		RETURN NULL;
+	END IF;
+	-- A figure that a person has typed into resolve() is often just a round guess.
+	IF OLD.status = 'OUTCOME_UNKNOWN' AND NEW.status <> OLD.status AND NEW.reason = 'resolved' THEN
 		RETURN NULL;
 	END IF;
 	v_is_known := EXISTS (SELECT FROM payonce.recent_bill b
@@ -203,7 +291,7 @@ BEGIN
 	END IF;
 
 	v_owners := payonce.bill_owners(NEW.job_id, NEW.customer);
-	v_before := ARRAY[payonce.bill_ratio(NEW.tariff), payonce.bill_ratio(NEW.tariff, v_owners)];
+	v_before := payonce.excess_bills(NEW.tariff, v_owners);
 	-- The customer may get a limit later, so a job's bill is always recorded for them too.
 	WITH owners AS (
 		SELECT DISTINCT unnest(v_owners || '{*}' || CASE WHEN NEW.customer IS NOT NULL
@@ -219,12 +307,13 @@ BEGIN
 			   FOR UPDATE SKIP LOCKED)))
 	INSERT INTO payonce.recent_bill
 	SELECT NEW.tariff, o.owner, NEW.id, NEW.provider, v_model, NEW.cost_source = 'quote',
-	    v_ratio, least(NEW.finished_at, clock_timestamp())
+	    v_ratio, least(NEW.finished_at, clock_timestamp()),
+	    greatest(v_bill - NEW.cost_announced, 0)
 	  FROM owners o
-	    ON CONFLICT (tariff, owner, task_id) DO UPDATE SET ratio = EXCLUDED.ratio;
-	IF v_before <> ARRAY[payonce.bill_ratio(NEW.tariff), payonce.bill_ratio(NEW.tariff, v_owners)] THEN
-		PERFORM payonce.recount(NEW.tariff);
-	END IF;
+	    ON CONFLICT (tariff, owner, task_id) DO UPDATE
+	   SET ratio = EXCLUDED.ratio, excess = EXCLUDED.excess;
+	PERFORM payonce.apply_bills(NEW.tariff, v_before, payonce.excess_bills(NEW.tariff, v_owners),
+	    (v_bill < OLD.cost_actual) IS TRUE);
 	RETURN NULL;
 END $$;
 

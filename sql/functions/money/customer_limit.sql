@@ -76,13 +76,7 @@ BEGIN
 	 WHERE a.customer = b.customer AND a.budget IN (SELECT b.name UNION
 		SELECT u.name FROM payonce.budget u
 		 WHERE u.customer = '*' AND u.per = b.per);
-	UPDATE payonce.generation_task t
-	   SET due = true, run_at = clock_timestamp()
-	 WHERE t.id IN (SELECT s.id FROM payonce.generation_task s
-		 WHERE s.customer = b.customer
-		   AND s.reason IN ('budget', 'reserved')
-		   AND s.status IN ('PENDING', 'RUNNING') AND NOT s.due
-		   FOR NO KEY UPDATE SKIP LOCKED);
+	PERFORM payonce.wake_tasks(session_user, b);
 	RETURN NULL;
 END $$;
 

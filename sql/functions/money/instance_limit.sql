@@ -22,10 +22,5 @@ BEGIN
 	DELETE FROM payonce.alert a WHERE a.budget IN (TABLE gone);
 	INSERT INTO payonce.budget (name, hard, currency, per, by_host)
 	SELECT 'per ' || v_per, p_amount, 'USD', v_per, v_owner WHERE p_amount IS NOT NULL;
-	PERFORM payonce.end_budget_holds(v_owner, NULL);
-	UPDATE payonce.generation_task t
-	   SET due = true, run_at = clock_timestamp(), reason = NULL, detail = NULL
-	 WHERE t.id IN (SELECT s.id FROM payonce.generation_task s
-		 WHERE s.status = 'PENDING' AND s.reason IN ('budget', 'reserved')
-		   FOR NO KEY UPDATE SKIP LOCKED);
+	PERFORM payonce.wake_tasks(v_owner, NULL);
 END $$;

@@ -1,6 +1,6 @@
 -- reconcile.sql - compares a vendor's bill with the books.
 --
--- It changes amounts only, never a task's status: nothing is sent because of it.
+-- It changes amounts only, never a task's status.  Tasks that wait for a budget try again.
 
 -- "Claude Haiku 3.5", "claude-3-5-haiku-20241022" and OpenAI's line item
 -- "gpt-image-2-2026-04-21 image, output" are reduced to the model; '' is none.
@@ -199,6 +199,24 @@ BEGIN
 	    d.request_id, d.currency, d.booked, d.billed
 	  FROM due d;
 END $$;
+
+-- Runs at commit, so that marks never wait for an operator's transaction.
+CREATE OR REPLACE FUNCTION payonce.bill_corrected() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF current_setting('payonce.is_reconciled', true) IS DISTINCT FROM 'on' THEN
+		PERFORM set_config('payonce.is_reconciled', 'on', true);
+		PERFORM payonce.lock_budgets();
+		PERFORM payonce.wake_tasks(NEW.actor, NULL);
+	END IF;
+	RETURN NULL;
+END $$;
+
+DROP TRIGGER IF EXISTS bill_corrected ON payonce.cost_correction;
+CREATE CONSTRAINT TRIGGER bill_corrected AFTER INSERT ON payonce.cost_correction
+    DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION payonce.bill_corrected();
 
 -- charges: [{"id", "day", "at", "model", "amount", "currency"}], each with an
 -- amount and an id or a day.  With an actor, billed amounts are recorded.

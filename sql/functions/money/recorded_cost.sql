@@ -5,17 +5,18 @@
 -- counts with that or with p_counted, but with at least the corrected quote or bound.
 --   cost_estimated   what it counts as until it has a bill
 --   cost_expected    the estimate that reports show beside the bill
--- correction.sql explains tariff, cost_announced and cost_provisional.
+-- correction.sql explains tariff, cost_announced, cost_provisional and cost_uncorrected.
 CREATE OR REPLACE FUNCTION payonce.recorded_cost(t payonce.generation_task, m payonce.change,
     p_checked jsonb, p_counted numeric, p_likely numeric, p_currency text,
     OUT cost_estimated numeric, OUT currency text, OUT is_guess boolean, OUT cost_source text,
     OUT cost_expected numeric, OUT expected_currency text, OUT tariff text,
-    OUT cost_announced numeric, OUT cost_provisional numeric)
+    OUT cost_announced numeric, OUT cost_provisional numeric, OUT cost_uncorrected numeric)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	r	payonce.cost_range := CASE WHEN p_checked IS NULL THEN payonce.request_cost(t, m)
 		    ELSE jsonb_populate_record(NULL::payonce.cost_range, p_checked) END;
 	v_plain	numeric;	-- without a correction
+	v_common numeric;	-- with the correction for everyone
 BEGIN
 	cost_source := r.source;
 	cost_expected := coalesce(r.expected,
@@ -40,8 +41,10 @@ BEGIN
 		END IF;
 	END IF;
 	IF r.ratio IS NOT NULL THEN
-		cost_provisional := nullif(greatest(0, cost_estimated - greatest(v_plain,
-		    payonce.corrected(cost_announced, payonce.bill_ratio(r.tariff)))), 0);
+		v_common := payonce.corrected(cost_announced,
+		    payonce.bill_ratio(r.tariff, '{}', cost_announced));
+		cost_provisional := nullif(greatest(0, cost_estimated - greatest(v_plain, v_common)), 0);
+		cost_uncorrected := v_plain;
 	END IF;
 END $$;
 
@@ -51,7 +54,7 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.cost_at_mark(c payonce.change, p_checked jsonb)
 RETURNS TABLE (cost_bound numeric, cost_estimated numeric, currency text, is_guess boolean,
     cost_source text, cost_expected numeric, expected_currency text, tariff text,
-    cost_announced numeric, cost_provisional numeric)
+    cost_announced numeric, cost_provisional numeric, cost_uncorrected numeric)
 LANGUAGE sql STABLE AS $$
 	SELECT CASE WHEN c.bound_in = coalesce(t.currency, p.currency, c.currency, 'USD')
 		THEN c.bound END, o.*
@@ -67,7 +70,7 @@ LANGUAGE sql STABLE AS $$
 	 CROSS JOIN payonce.recorded_cost(
 		payonce.task_head(t.id, t.kind, t.provider, t.model, NULL, NULL, t.customer, t.job_id),
 		c, p_checked, coalesce(c.estimate, CASE WHEN c.is_quoted THEN c.cost END,
-		    t.cost_estimated - coalesce(t.cost_provisional, 0)),
+		    t.cost_estimated - greatest(t.cost_provisional, t.cost_estimated - t.cost_uncorrected, 0)),
 		greatest(coalesce(p.price, c.cost), r.estimate),
 		CASE WHEN c.is_quoted THEN coalesce(c.currency, t.currency)
 		    ELSE coalesce(t.currency, p.currency, c.currency,
@@ -86,9 +89,10 @@ AS $$
 BEGIN
 	UPDATE payonce.generation_task t
 	   SET (cost_estimated, currency, cost_source, cost_expected, expected_currency, tariff,
-		cost_announced, cost_provisional, cost_partial) = (
+		cost_announced, cost_provisional, cost_uncorrected, cost_partial) = (
 		SELECT o.cost_estimated, o.currency, o.cost_source, o.cost_expected,
-		    o.expected_currency, o.tariff, o.cost_announced, o.cost_provisional, NULL::numeric
+		    o.expected_currency, o.tariff, o.cost_announced, o.cost_provisional,
+		    o.cost_uncorrected, NULL::numeric
 		  FROM payonce.recorded_cost(payonce.task_head(t.id, t.kind, t.provider, t.model,
 			NULL, NULL, t.customer, t.job_id), m, p_checked->m.id::text,
 			coalesce(p_likely, t.cost_estimated), p_likely,

@@ -35,7 +35,7 @@ $$;
 --             (guessed_bound.sql).
 --   caveat    Why it may cost more than "most".
 --   expected  The vendor's or the user's estimate, or the price of its units; never a maximum.
---   ratio     By how much the bills of its tariff exceed "announced", which is the quote or
+--   ratio     By how much the bills of its tariff raise "announced", which is the quote or
 --             bound (correction.sql).  "uncorrected" is "most" without that ratio.
 --   reserved  Set by reserve() if a hard limit admits the request.
 CREATE OR REPLACE FUNCTION payonce.request_cost(t payonce.generation_task, m payonce.change)
@@ -48,6 +48,7 @@ DECLARE
 	v_budget_in	text;
 	v_average	numeric;	-- of the model's bills
 	v_dearest	numeric;
+	v_owners	text[];
 BEGIN
 	-- 1. The amounts that are known, in one currency.
 	IF m.bound IS NULL OR m.guess IS NOT NULL THEN
@@ -119,10 +120,13 @@ BEGIN
 	r.announced_most := CASE r.source WHEN 'open' THEN m.most ELSE r.announced END;
 	IF r.announced > 0 AND m.tariff IS NOT NULL THEN
 		r.tariff := md5(ROW(t.provider, t.model, m.tariff, r.source = 'quote', r.currency)::text);
-		SELECT payonce.bill_ratio(r.tariff, payonce.bill_owners(t.job_id, t.customer))
-		  INTO r.ratio FROM payonce.recent_bill b WHERE b.tariff = r.tariff LIMIT 1;
-		r.need := greatest(r.need, payonce.corrected(r.announced, r.ratio));
-		r.most := greatest(r.most, payonce.corrected(r.announced_most, r.ratio));
+		IF EXISTS (SELECT FROM payonce.recent_bill b WHERE b.tariff = r.tariff) THEN
+			v_owners := payonce.bill_owners(t.job_id, t.customer);
+			r.ratio := payonce.bill_ratio(r.tariff, v_owners, r.announced);
+			r.need := greatest(r.need, payonce.corrected(r.announced, r.ratio));
+			r.most := greatest(r.most, payonce.corrected(r.announced_most,
+			    payonce.bill_ratio(r.tariff, v_owners, r.announced_most)));
+		END IF;
 	END IF;
 	RETURN r;
 END $$;

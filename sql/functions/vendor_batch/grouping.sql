@@ -240,6 +240,10 @@ BEGIN
 	    OR NOT payonce.is_sending(p_kind) THEN
 		RETURN true;
 	END IF;
+	-- Rows that are about to be deferred would be uploaded only to be refused.
+	IF EXISTS (SELECT FROM payonce.deferral d WHERE d.kind = p_kind) THEN
+		RETURN true;
+	END IF;
 	IF q.is_default THEN
 		PERFORM payonce.divert(ARRAY(SELECT t.id FROM payonce.generation_task t
 		    WHERE t.kind = p_kind AND t.files_host = '' AND t.status = 'PENDING'
