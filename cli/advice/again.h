@@ -48,6 +48,8 @@ struct stops {
 	bool			 is_batch;
 	unsigned int		 steps;		/* collected so far */
 	int64_t			 parked_task;	/* the first; 0: none */
+	/* What a step does to finished work, as a sentence; or NULL. */
+	const char		*effects[STEP_MAX];
 };
 
 /* Explains each element of payonce.causes_of(), and collects its steps. */

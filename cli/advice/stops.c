@@ -85,6 +85,20 @@ distinct(unsigned int steps)
 	return steps;
 }
 
+static void
+introduce(const struct stops *s, enum step n)
+{
+	char	*effect;
+
+	(void)fprintf(s->out, "  %s", next_steps[n].text);
+	if (s->effects[n] != NULL) {
+		effect = term_clean(s->effects[n]);
+		(void)fprintf(s->out, ". %s", effect != NULL ? effect : "");
+		mem_free(effect);
+	}
+	(void)fputs(":\n", s->out);
+}
+
 void
 stops_advise(const struct stops *s)
 {
@@ -104,7 +118,7 @@ stops_advise(const struct stops *s)
 			    (long long)s->parked_task);
 		if ((steps & 1u << n) == 0 || step->option == NULL)
 			continue;
-		(void)fprintf(s->out, "  %s:\n", step->text);
+		introduce(s, n);
 		again_print(s->out, &(struct again){ .option = step->option,
 		    .dropped = step->dropped, .may_ask =
 		    n != STEP_SEARCH_AND_ASK && (s->is_batch ||

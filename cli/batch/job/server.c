@@ -50,11 +50,20 @@ advise(const char *text, const char *choice)
 static int
 refuse_address(const struct batch *b, const char *former)
 {
+	const long long	 rows = db_count(b->cli, "SELECT FROM payonce.job_task "
+			    "WHERE job_id = $1 AND status = 'SUCCEEDED'", 1,
+			    (const char *[]){ b->job.id });
+	char		 text[128];
+
+	if (rows < 0)
+		return EXIT_CODE_FAILED;
 	cli_fail(b->cli, NULL, "%s has rows from %s, but %s is now at %s; "
 	    "nothing was bought", b->out, former, b->real->provider,
 	    provider_base(provider_of(b)->provider));
 	advise("If that is the same server, keep its answers", "replay");
-	advise("If it is another one, buy every row again there", "buy");
+	(void)snprintf(text, sizeof(text), "If it is another one, buy every "
+	    "row again there (%lld finished)", rows);
+	advise(text, "buy");
 	return EXIT_CODE_FAILED;
 }
 

@@ -2,8 +2,9 @@
  * model.c - warns of a model's end, and continues a batch with its successor.
  *
  * A row's key depends on the model, so another model buys every row again.  The
- * successor of a model that has ended is the exception: its rows inherit what
- * that model has made (sql/functions/batch/match.sql).
+ * exceptions are the successor of a model that has ended, and any model after
+ * one that the provider refuses.  Their rows inherit what that predecessor has
+ * made (sql/functions/batch/match.sql).
  */
 #include "cli/batch/match/model.h"
 
@@ -18,11 +19,9 @@
 #include "common/process/exitcodes.h"
 #include "common/text.h"
 #include "provider/price/retirement.h"
+#include "sql/queries.h"
 
-static const char	others_sql[] =
-    "SELECT DISTINCT t.model, t.provider FROM payonce.generation_task t WHERE "
-    "t.job_id = $1 AND t.kind = $2 AND t.model <> $3 AND "
-    "t.provider IS NOT NULL";
+extern const char	sql_batch_models[];
 
 /* $3 is the first row, which stands for all. */
 static const char	first_sql[] =
@@ -59,22 +58,46 @@ find_provider(const struct batch *b, const char *name, struct conf **shipped)
 	return p != NULL ? p->provider : NULL;
 }
 
-/* Its tasks have prints with its name, with none, or with its successor's. */
-static int
-add_predecessor(const struct batch *b, const char *model, struct buf *list,
-    struct buf *shifts)
+static PGresult *
+read_models(const struct batch *b)
 {
-	const int64_t	 values[] = { source_shift(b, model),
-			    source_shift(b, NULL), 0 };
+	return db_query(b->cli, sql_batch_models, 2,
+	    (const char *[]){ b->job.id, b->kind });
+}
+
+static int
+add_shift(struct buf *shifts, const char *quoted_model, int64_t shift)
+{
+	return buf_printf(shifts, "%s{\"model\":%s,\"shift\":%lld}",
+	    buf_left(shifts) > 0 ? "," : "", quoted_model, (long long)shift);
+}
+
+/*
+ * Its tasks have prints with its name, with none, or with that of any model
+ * under which they were kept, such as a mistyped one.
+ */
+static int
+add_predecessor(const struct batch *b, const char *model,
+    const PGresult *models, struct buf *list, struct buf *shifts)
+{
 	int		 rc = buf_puts(list, buf_left(list) > 0 ? "," : "");
 	const size_t	 start = buf_left(list);
+	const char	*quoted;
 
 	if (rc == 0)
 		rc = text_put_json(list, model, strlen(model));
-	for (size_t i = 0; rc == 0 && i < sizeof(values) / sizeof(*values); i++)
-		rc = buf_printf(shifts, "%s{\"model\":%s,\"shift\":%lld}",
-		    buf_left(shifts) > 0 ? "," : "", buf_text(list) + start,
-		    (long long)values[i]);
+	quoted = buf_text(list) + start;
+	if (rc == 0)
+		rc = add_shift(shifts, quoted, 0);
+	if (rc == 0)
+		rc = add_shift(shifts, quoted, source_shift(b, NULL));
+	for (int i = 0; rc == 0 && i < PQntuples(models); i++) {
+		const int64_t	 shift = source_shift(b, db_text(models, i,
+				    "model"));
+
+		if (shift != 0)
+			rc = add_shift(shifts, quoted, shift);
+	}
 	return rc;
 }
 
@@ -85,27 +108,32 @@ model_find_predecessors(struct batch *b)
 	struct conf	*shipped = NULL;
 	struct buf	 list, shifts;
 	PGresult	*res;
+	bool		 has_others = false;
 	int		 rc;
 
 	if (b->job.id[0] == '\0' || b->kind == NULL || model == NULL)
 		return 0;
-	if ((res = db_query(b->cli, others_sql, 3,
-	    (const char *[]){ b->job.id, b->kind, model })) == NULL)
+	if ((res = read_models(b)) == NULL)
 		return EXIT_CODE_FAILED;
 	buf_init(&list, INPUT_BYTES_MAX);
 	buf_init(&shifts, INPUT_BYTES_MAX);
 	rc = buf_puts(&list, "");
 	for (int i = 0; rc == 0 && i < PQntuples(res); i++) {
 		const char		*other = db_text(res, i, "model");
-		const struct provider	*p = find_provider(b, db_text(res, i,
-					    "provider"), &shipped);
+		const struct provider	*p;
 
-		if (p != NULL && retirement_is_replaced(p, other, model))
-			rc = add_predecessor(b, other, &list, &shifts);
+		if (strcmp(other, model) == 0)
+			continue;
+		has_others = true;
+		p = find_provider(b, db_text(res, i, "provider"), &shipped);
+		if ((db_bool(res, i, "is_refused") &&
+		    db_i64(res, i, "paid", 0) > 0) ||
+		    (p != NULL && retirement_is_replaced(p, other, model)))
+			rc = add_predecessor(b, other, res, &list, &shifts);
 	}
 	b->match.shifts = mem_printf("[%s]", buf_text(&shifts));
 	/* Even an empty list keeps what the rows have inherited before. */
-	if (rc != 0 || b->match.shifts == NULL || (PQntuples(res) > 0 &&
+	if (rc != 0 || b->match.shifts == NULL || (has_others &&
 	    (b->match.predecessors = mem_strdup(buf_text(&list))) == NULL)) {
 		cli_fail(b->cli, NULL, "out of memory");
 		rc = EXIT_CODE_FAILED;
@@ -222,6 +250,30 @@ model_report(struct batch *b, bool is_quoted, FILE *out)
 		report_end(b, res, out);
 	PQclear(res);
 	return 0;
+}
+
+char *
+model_describe_change(const struct batch *b)
+{
+	PGresult	*res = b->kind != NULL ? read_models(b) : NULL;
+	long long	 kept = 0;
+	char		*text = NULL;
+
+	for (int i = 0; text == NULL && i < PQntuples(res); i++) {
+		const long long	 rows = db_i64(res, i, "finished", 0);
+
+		if (db_bool(res, i, "is_refused"))
+			kept += db_i64(res, i, "listed", 0);
+		else if (rows > 0 && kept == 0)
+			text = mem_printf("Any model but %s buys up to %lld "
+			    "finished row%s again", db_text(res, i, "model"),
+			    rows, rows == 1 ? "" : "s");
+	}
+	if (kept > 0)
+		text = mem_printf("That keeps the %lld finished row%s", kept,
+		    kept == 1 ? "" : "s");
+	PQclear(res);
+	return text;
 }
 
 void

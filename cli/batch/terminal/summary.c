@@ -4,6 +4,7 @@
  */
 #include "cli/advice/again.h"
 #include "cli/batch/job/early_stop.h"
+#include "cli/batch/match/model.h"
 #include "cli/instance/command/exit_wait.h"
 #include "cli/instance/instance.h"
 #include "common/mem.h"
@@ -113,6 +114,13 @@ advise_purged(const struct batch *b)
 	mem_free(names);
 }
 
+/* Whether --retry covers the unusable answers. */
+static bool
+retries_unusable(const struct batch *b)
+{
+	return b->prompt.text != NULL || b->folder.page[0] != '\0';
+}
+
 static void
 advise_unusable(const struct batch *b)
 {
@@ -124,8 +132,8 @@ advise_unusable(const struct batch *b)
 		advise("To buy the truncated ones with a higher limit N, which "
 		    "buys no other row", has_prompt ? "--retry --max-tokens N" :
 		    "--redo NAMES --max-tokens N", NULL, "--max-tokens");
-	advise("To buy them again as they are", has_prompt ||
-	    b->folder.page[0] != '\0' ? "--retry" : "--redo NAMES", NULL, NULL);
+	advise("To buy them again as they are", retries_unusable(b) ?
+	    "--retry" : "--redo NAMES", NULL, NULL);
 }
 
 static void
@@ -173,6 +181,24 @@ advise_linked(const struct batch *b)
 }
 
 static void
+advise_steps(const struct batch *b, struct stops s)
+{
+	char	*change = NULL, retry[SUMMARY_MAX];
+
+	if ((s.steps & STEP(CORRECT_MODEL)) != 0)
+		change = model_describe_change(b);
+	s.effects[STEP_CORRECT_MODEL] = change;
+	if (b->folder.unusable > 0 && retries_unusable(b)) {
+		(void)snprintf(retry, sizeof(retry), "That also buys the "
+		    "unusable answers (%zu) again", b->folder.unusable);
+		s.effects[STEP_RETRY] = retry;
+		s.effects[STEP_RETRY_CORRECTED] = retry;
+	}
+	stops_advise(&s);
+	mem_free(change);
+}
+
+static void
 advise_stops(struct batch *b, const struct progress *p)
 {
 	const struct instance *real = b->real;
@@ -212,7 +238,7 @@ advise_stops(struct batch *b, const struct progress *p)
 	if (p->refusal != REFUSED_NOTHING)
 		stops_explain_cause(&s, p->refusal == REFUSED_BATCHES ?
 		    "batch_key" : "key");
-	stops_advise(&s);
+	advise_steps(b, s);
 	if (is_open && real == NULL && command != NULL)
 		(void)printf("  To stop it:\n    %s cancel --job %s\n", command,
 		    b->job.id);
