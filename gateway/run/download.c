@@ -4,11 +4,18 @@
  *
  * The caller never waits for a save, so a failed one costs only the copy.
  */
+#include <fcntl.h>
 #include <string.h>
 
+#include "common/fdutil.h"
+#include "common/log.h"
+#include "common/statedir/disk.h"
 #include "gateway/call.h"
 #include "provider/forward.h"
 #include "provider/unlisted_api.h"
+
+/* Two segments of WAL.  Copies leave that much for the run's later requests. */
+enum { MARGIN_BYTES = 32 << 20 };
 
 /* The files on gateway.free_hosts are saved with their tasks' results. */
 void
@@ -50,6 +57,19 @@ download_end(struct call *c)
 	call_flush(c->gateway);
 }
 
+/* The database shares the state's disk, and writes a copy to its WAL too. */
+static bool
+has_room(const struct gateway *g, size_t size)
+{
+	const uint64_t	 unwritten = pipeline_bytes(g->pipeline) + size;
+	int		 fd = open(g->bodies, O_PATH | O_CLOEXEC);
+	const bool	 fits = fd == -1 ||
+			    disk_has_room(fd, 2 * unwritten + MARGIN_BYTES);
+
+	fd_close(&fd);
+	return fits;
+}
+
 void
 download_save(struct call *c)
 {
@@ -59,9 +79,13 @@ download_save(struct call *c)
 	if (!r->needs_save || pipeline_is_full(p) ||
 	    pipeline_bytes(p) > COPY_MAX)
 		return;
-	pipeline_add(p, "SELECT payonce.run_keep_download($1, $2, $3, $4, $5)",
-	    4, (const char *[]){ r->source, r->request, c->route.bare,
-	    r->type }, &r->body, NULL, NULL);
+	if (has_room(c->gateway, buf_left(&r->body)))
+		pipeline_add(p, "SELECT payonce.run_keep_download($1, $2, $3, "
+		    "$4, $5)", 4, (const char *[]){ r->source, r->request,
+		    c->route.bare, r->type }, &r->body, NULL, NULL);
+	else
+		log_warnx("task %s: a download is not copied, since the disk "
+		    "is nearly full", r->source);
 	r->needs_save = false;
 	buf_done(&r->body);
 }
