@@ -65,8 +65,11 @@ advise_keep(const struct attempt *a, const struct sdk *s)
 
 	(void)fprintf(stderr, "  Such a call had payonce's stand-in for a key, "
 	    "which a vendor refuses. To leave the program its own %s, so that "
-	    "each start buys all calls to %s again%s:\n", variable, s->vendor,
-	    keys_has_called(a, s->vendor) ? ", the recorded ones too" : "");
+	    "each start buys all calls to %s again", variable, s->vendor);
+	if (keys_has_called(a, s->vendor))
+		(void)fprintf(stderr, ", the recorded ones too (up to %lld)",
+		    report_count(a, "recorded"));
+	(void)fputs(":\n", stderr);
 	again_print(stderr, &(struct again){ .option = "--keep",
 	    .value = variable });
 }

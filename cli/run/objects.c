@@ -27,6 +27,21 @@ objects_print_bill(struct jtext bill)
 	(void)fputc(')', stderr);
 }
 
+/* A GET has missed it, and no new paid call has needed it. */
+static void
+print_absent(const struct attempt *a, const char *name)
+{
+	(void)fprintf(stderr, "payonce: the provider did not serve %s. It is "
+	    "not ready, its path is wrong, or it was deleted or has expired.\n"
+	    "  To ask again, which buys nothing twice:\n", name);
+	again_print(stderr, &(struct again){ .option = NULL });
+	(void)fprintf(stderr, "  If it is gone, let the program skip it, or "
+	    "see \"Objects\" in payonce-run(1) to replace task %lld, which "
+	    "buys ", report_count(a, "missing/task"));
+	objects_print_bill(report_member(a, "missing"));
+	(void)fputs(" again.\n", stderr);
+}
+
 /* A program that succeeds may well have asked for a path that never existed. */
 static bool
 print_missing(const struct attempt *a, bool has_failed)
@@ -51,28 +66,18 @@ print_missing(const struct attempt *a, bool has_failed)
 	}
 	if (!has_failed && !is_true(report_member(a, "missing/is_for_call")))
 		return false;
-	if (object[0] != '\0')
-		(void)fprintf(stderr, "payonce: the program needs %s, which "
-		    "this run has made, but it was deleted or has expired.\n",
-		    object);
-	else if (path[0] != '\0')
-		(void)fprintf(stderr, "payonce: the provider does not have %s. "
-		    "If task %s has made it, it was deleted or has expired.\n",
-		    path, task);
-	else
+	if (object[0] == '\0' && path[0] == '\0')
 		return false;
+	if (report_count(a, "missing/task") > 0 &&
+	    !is_true(report_member(a, "missing/is_for_call"))) {
+		print_absent(a, object[0] != '\0' ? object : path);
+		return true;
+	}
+	(void)fprintf(stderr, "payonce: the program needs %s, which this run "
+	    "has made, but it was deleted or has expired.\n", object);
 	if (report_count(a, "missing/task") == 0) {
 		(void)fputs("  A rerun uploads it again:\n", stderr);
 		again_print(stderr, &(struct again){ .option = NULL });
-		return true;
-	}
-	if (!is_true(report_member(a, "missing/is_for_call"))) {
-		(void)fprintf(stderr, "  payonce has no final copy, and no new "
-		    "paid call has needed it. Let the program skip it, or see "
-		    "\"Objects\" in payonce-run(1) to replace task %s, which "
-		    "buys ", task);
-		objects_print_bill(report_member(a, "missing"));
-		(void)fputs(" again.\n", stderr);
 		return true;
 	}
 	if (later > 0)
@@ -114,10 +119,10 @@ print_stale(const struct attempt *a)
 		return false;
 	(void)fprintf(stderr, "payonce: an earlier start put other documents "
 	    "or turns into %s%s, so an answer would be wrong.\n  To make %s "
-	    "anew, in place of ", object, has_others ? " and others" : "",
+	    "anew, which buys ", object, has_others ? " and others" : "",
 	    has_others ? "them" : "it");
 	objects_print_bill(report_member(a, "stale"));
-	(void)fputs(":\n", stderr);
+	(void)fputs(" again:\n", stderr);
 	objects_print_redo(report_member(a, "stale/tasks"));
 	return true;
 }
@@ -126,16 +131,16 @@ static bool
 print_failed(const struct attempt *a)
 {
 	const long long	 task = report_count(a, "failed/tasks/0");
-	const bool	 has_others = report_count(a, "failed/tasks/1") > 0;
+	const long long	 jobs = report_length(a, "failed/tasks");
 
 	if (task == 0)
 		return false;
 	(void)fprintf(stderr, "payonce: the job%s of task %lld%s failed at the "
-	    "provider, %s. A rerun replays the failure.\n  To order %s again, "
-	    "and keep the other calls:\n", has_others ? "s" : "", task,
-	    has_others ? " and others" : "", is_true(report_member(a,
+	    "provider, %s. A rerun replays the failure.\n  To order %lld job%s "
+	    "again, and keep the other calls:\n", jobs > 1 ? "s" : "", task,
+	    jobs > 1 ? " and others" : "", is_true(report_member(a,
 	    "failed/are_free")) ? "at no cost" : "and may have been billed",
-	    has_others ? "them" : "it");
+	    jobs, jobs > 1 ? "s" : "");
 	objects_print_redo(report_member(a, "failed/tasks"));
 	return true;
 }

@@ -176,16 +176,20 @@ advise_keep(const struct attempt *a, struct jtext cause)
 	} else
 		(void)fprintf(stderr, "  Or make that call in a command of its "
 		    "own. In this run, --keep %s would send it directly, but "
-		    "also buy that vendor's other calls again.\n", name);
+		    "also buy that vendor's other calls again (up to %lld).\n",
+		    name, report_count(a, "recorded"));
 }
 
 static void
 advise_redo(const struct attempt *a, struct jtext cause)
 {
+	const long long	 calls = report_length(a, "purged_tasks");
+
 	(void)cause;
-	if (jtext_is_empty(report_member(a, "purged_tasks")))
+	if (calls == 0)
 		return;
-	(void)fputs("  To buy them again, and keep the other calls:\n", stderr);
+	(void)fprintf(stderr, "  To buy %lld purged call%s again, and the "
+	    "calls that build on that:\n", calls, calls == 1 ? "" : "s");
 	objects_print_redo(report_member(a, "purged_tasks"));
 }
 

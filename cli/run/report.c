@@ -184,6 +184,19 @@ report_count(const struct attempt *a, const char *name)
 	return count_of(report_member(a, name));
 }
 
+long long
+report_length(const struct attempt *a, const char *name)
+{
+	struct jtext_iter	 it;
+	struct jtext		 element;
+	long long		 length = 0;
+
+	jtext_iter_init(&it, report_member(a, name));
+	while (jtext_iter_next(&it, NULL, &element))
+		length++;
+	return length;
+}
+
 const char *
 text_of(struct jtext v, const char *absent, char ret[TEXT_MAX])
 {

@@ -78,6 +78,8 @@ struct jtext	 report_find(const struct attempt *, const char *list,
 		    const char *member, const char *text);
 /* A count; 0 if it is absent. */
 long long	 report_count(const struct attempt *, const char *path);
+/* The number of a list's elements. */
+long long	 report_length(const struct attempt *, const char *path);
 long long	 count_of(struct jtext);
 bool		 is_true(struct jtext);
 /* Text of the program's or the provider's, made safe for a terminal. */

@@ -162,8 +162,12 @@ refuse_address(const struct attempt *a, struct jtext moved)
 	(void)fputs("  If that is the same server, replay its responses:\n",
 	    stderr);
 	summary_print_again("--new-address", "replay");
-	(void)fputs("  If it is another one, buy every call again there:\n",
+	(void)fputs("  If it is another one, buy every call again there",
 	    stderr);
+	if (report_count(a, "recorded") > 0)
+		(void)fprintf(stderr, " (up to %lld finished)",
+		    report_count(a, "recorded"));
+	(void)fputs(":\n", stderr);
 	summary_print_again("--new-address", "buy");
 	return EXIT_CODE_FAILED;
 }

@@ -129,8 +129,9 @@ put_request(const struct call *c, struct buf *out)
 	    put_text(out, "method", r->method) == 0 &&
 	    count_put_member(out, "path", url, text_clip(url, strcspn(url, "?"),
 	    PATH_SHOWN)) == 0 && buf_printf(out, ",\"status\":%d,\"is_paid\":"
-	    "%d,\"is_pending\":%d,\"is_exact\":%d", c->caller.status,
-	    c->type == CALL_PAID, r->is_pending, r->is_exact) == 0 &&
+	    "%d,\"is_pending\":%d,\"is_exact\":%d,\"is_unlisted\":%d",
+	    c->caller.status, c->type == CALL_PAID, r->is_pending, r->is_exact,
+	    c->route.is_unlisted) == 0 &&
 	    (is_file || len == 0 || len > BODY_MAX || strlen(body) != len ||
 	    text_valid_len(body, len) != len ||
 	    put_text(out, "response", body) == 0);

@@ -89,6 +89,12 @@ BEGIN
 	END IF;
 END $$;
 
+-- Whether a status_word() says that a job has succeeded.
+CREATE OR REPLACE FUNCTION payonce.is_success_word(p_word text) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT p_word ~* 'succe|complete|done|finished|processed|^(ready|ok|200)$'
+$$;
+
 -- Saves a complete download.  A status is kept only if it is known to be final, and an error
 -- that is sent with 200 does not replace a copy.  A failure loses only this copy.
 CREATE OR REPLACE FUNCTION payonce.run_keep_download(p_task bigint, p_request text, p_url text,
@@ -105,7 +111,7 @@ BEGIN
 		v_state := payonce.status_word(payonce.safe_jsonb(convert_from(p_body, 'LATIN1')));
 	END IF;
 	IF NOT payonce.is_file_url(p_url) AND coalesce(v_verdict = 'unfinished',
-	    v_state !~* 'succe|complete|done|finished|processed|^(ready|ok|200)$') THEN
+	    NOT payonce.is_success_word(v_state)) THEN
 		RETURN;
 	END IF;
 	INSERT INTO payonce.run_download AS d

@@ -12,6 +12,7 @@ BEGIN
 	RETURN CASE
 	    WHEN p_status IN (401, 402, 408, 429) OR p_status >= 500 THEN NULL
 	    WHEN v_state ~* 'fail|error|cancell?ed|abort|reject' AND p_status < 300 THEN 'failed'
+	    WHEN v->>'done' = 'true' AND v #> '{error,message}' IS NOT NULL AND p_status < 300 THEN 'failed'
 	    WHEN payonce.is_unfinished_status(v) OR p_status IN (202, 425) THEN 'unfinished'
 	    WHEN CASE WHEN p_status >= 400 THEN p_body ELSE v->>'error' END
 		~* 'not (yet )?(ready|finished|complete)|still (running|processing)|in progress'
@@ -24,6 +25,34 @@ BEGIN
 		WHEN p_body ~* 'expired|deleted|not (be )?found|not exist|no such' THEN 'gone' END
 	    WHEN coalesce(v->>'error', v->>'last_error') NOT IN ('', 'false', '0', '{}', '[]')
 		THEN 'failed' END;
+END $$;
+
+-- The same for the response to a run's request r.  Nothing is known about the responses of an
+-- unlisted path, so there are three more verdicts for those:
+--   absent   a bare 404, which may also mean that a job is slow or that the path is wrong
+--   suspect  it is replayed or has a link, and so may be an error or have expired
+--   unclear  any other JSON, which may be the status of a slow job
+CREATE OR REPLACE FUNCTION payonce.run_verdict(r jsonb, p_body text) RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_status	int := r->>'status';
+	v_verdict	text := payonce.response_verdict(v_status, p_body);
+BEGIN
+	IF r->>'is_unlisted' IS DISTINCT FROM '1' THEN
+		RETURN v_verdict;
+	ELSIF v_verdict = 'gone' AND v_status = 404 AND concat(p_body) !~* 'expired|deleted' THEN
+		RETURN 'absent';
+	ELSIF v_verdict IS NOT NULL OR v_status NOT BETWEEN 200 AND 299 THEN
+		RETURN v_verdict;
+	ELSIF r->>'is_paid' = '1' THEN
+		RETURN 'suspect';
+	ELSIF p_body ~ '"https?:'
+	    AND payonce.is_success_word(payonce.status_word(payonce.safe_jsonb(p_body))) IS NOT FALSE THEN
+		RETURN 'suspect';
+	END IF;
+	RETURN CASE WHEN p_body IS NOT NULL THEN 'unclear' END;
 END $$;
 
 -- Takes an entry of gateway/run/response.c.  It has "request" once the response has ended.
@@ -54,12 +83,12 @@ BEGIN
 		UPDATE payonce.run_attempt a
 		   SET last_request = e - '{client,name,attempt,code,ids,response}'::text[]
 		    || jsonb_build_object('task', v_task, 'verdict', CASE WHEN e->>'is_exact' = '1'
-			THEN payonce.response_verdict((e->>'status')::int, e->>'response') END)
+			THEN payonce.run_verdict(e, e->>'response') END)
 		 WHERE (a.attempt, a.job_id) = (e->>'attempt', v_job);
 	END IF;
 END $$;
 
--- The task that an attempt's last request concerns, and the response_verdict() on it.
+-- The task that an attempt's last request concerns, and the run_verdict() on it.
 CREATE OR REPLACE FUNCTION payonce.run_last_verdict(a payonce.run_attempt, OUT task bigint,
     OUT verdict text)
 LANGUAGE plpgsql SECURITY DEFINER
@@ -80,7 +109,7 @@ BEGIN
 	ELSIF payonce.run_is_void(t.id) THEN
 		-- The vendor has rejected a new call, perhaps for an id from a replayed one.
 		v_error := concat(t.result->'error', t.result->'output', t.detail);
-		SELECT s, 'gone' INTO task, verdict
+		SELECT s, payonce.run_verdict(r, v_error) INTO task, verdict
 		  FROM (SELECT j #>> '{}' FROM jsonb_path_query(t.input - 'model',
 			    'strict $.** ? (@ like_regex "^[^ ]{4,200}$")') j
 			UNION SELECT regexp_split_to_table(r->>'path', '[/:]') LIMIT 1000) w(id),
@@ -91,11 +120,18 @@ BEGIN
 	ELSIF t.status = 'FAILED' THEN
 		verdict := 'failed';
 	ELSIF r->>'is_paid' = '1' THEN
+		verdict := payonce.run_verdict(r || '{"status": 200}', t.result->>'output');
 		-- A replayed response never finishes.
-		verdict := nullif(payonce.response_verdict(200, t.result->>'output'), 'unfinished');
+		IF verdict = 'unfinished' THEN
+			verdict := CASE WHEN payonce.is_unlisted(t.provider) THEN 'unclear' END;
+		END IF;
 	ELSIF r->>'method' = 'DELETE' OR NOT payonce.run_has_deleted(a.job_id, a.attempt, r->>'path') THEN
 		-- A program that has deleted the object itself would also delete a new one.
 		verdict := r->>'verdict';
+	END IF;
+	-- The provider file has judged the response of a listed API.
+	IF verdict IN ('suspect', 'unclear') AND NOT payonce.is_unlisted(t.provider) THEN
+		verdict := NULL;
 	END IF;
 END $$;
 
@@ -130,15 +166,19 @@ BEGIN
 		RETURN NULL;
 	END IF;
 	v := payonce.run_last_verdict(a);
-	IF v.verdict IN ('gone', 'failed') AND payonce.run_has_asked(p_job, p_attempt,
+	-- A job that is known to have failed explains more than a doubt about the last response.
+	IF v.verdict IN ('suspect', 'unclear') AND payonce.run_failed(p_job, p_attempt) IS NOT NULL THEN
+		v.verdict := NULL;
+	END IF;
+	IF v.verdict <> 'unfinished' AND payonce.run_has_asked(p_job, p_attempt,
 	    (SELECT t.dedupe_key FROM payonce.generation_task t WHERE t.id = v.task)) THEN
 		v_tasks := ARRAY(SELECT v.task UNION SELECT jsonb_array_elements_text(
 		    payonce.run_failed(p_job, p_attempt)->'tasks')::bigint ORDER BY 1);
 	END IF;
-	RETURN a.last_request - '{request,account,is_exact,is_pending}'::text[] || jsonb_build_object(
+	RETURN a.last_request - '{request,account,is_exact,is_pending,is_unlisted}'::text[] || jsonb_build_object(
 		'task', v.task, 'verdict', v.verdict, 'tasks', v_tasks,
 		'is_paid', a.last_request->>'is_paid' = '1',
-		'has_other_key', v.verdict = 'gone' AND a.replay IS DISTINCT FROM 'only'
+		'has_other_key', v.verdict IN ('gone', 'absent') AND a.replay IS DISTINCT FROM 'only'
 		    AND payonce.run_has_other_key(p_job, NULL, v.task, p_keys))
 	    || payonce.run_redo_bill(v_tasks || ARRAY(SELECT n.id FROM payonce.call_object o,
 		payonce.run_namers(p_job, o.id) n WHERE o.task_id = ANY (v_tasks)));

@@ -506,6 +506,11 @@ BEGIN
 		 WHERE f.job_id = v_job AND f.attempt = p_attempt
 		   AND payonce.run_is_cause(f.code)
 		 GROUP BY 1 ORDER BY 1) s));
+	-- The most finished calls that any advice can buy again.
+	IF o ? 'settled' OR body->'moved' <> '[]' THEN
+		body := body || jsonb_build_object('recorded', (SELECT count(t.dedupe_key)
+		    FROM payonce.generation_task t WHERE t.job_id = v_job AND t.status = 'SUCCEEDED'));
+	END IF;
 	-- What the advice for a refusal depends on; see cli/run/refusals.c.
 	IF (body->>'refused')::int > 0 THEN
 		body := body || jsonb_build_object('is_unused', NOT EXISTS (
