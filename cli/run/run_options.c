@@ -376,3 +376,11 @@ run_options_apply(struct attempt *a)
 		return refuse_pass(a);
 	return needs_operator ? tell_database(a) : 0;
 }
+
+bool
+run_options_lack_rebuy(const struct attempt *a)
+{
+	return a->own != NULL && !a->choices.only_replays &&
+	    a->choices.rebuy_below == NULL &&
+	    !is_true(report_member(a, "has_decision"));
+}

@@ -2,6 +2,7 @@
  * rebuy.c - asks for the remembered decision, keeps it, and is `payonce rebuy`.
  *
  * The file has the line "no", or the lines "yes", BY, BELOW and PER_DAY.
+ * A second file has the day on which the question last got no reply.
  */
 #include "cli/instance/command/rebuy.h"
 
@@ -11,6 +12,7 @@
 #include <poll.h>
 #include <string.h>
 #include <termios.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
@@ -24,8 +26,11 @@
 #include "common/text.h"
 
 #define FILE_NAME	"rebuy"
+#define SILENCE_NAME	"rebuy-unanswered"
 
-enum { REPLY_MS = 60000, FILE_MAX = 4 * REBUY_TEXT };
+enum { REPLY_MS = 60000, FILE_MAX = 4 * REBUY_TEXT, DAY_SIZE = 16 };
+
+enum reply { REPLY_YES, REPLY_NO, REPLY_OTHER, REPLY_SILENCE };
 
 static bool
 is_amount(const char *text)
@@ -68,16 +73,13 @@ rebuy_read(struct rebuy *ret)
 }
 
 static int
-save(const struct cli *cli, const struct rebuy *r)
+write_file(const struct cli *cli, const char *file_name, const char *text)
 {
 	struct instance	 file = { .state = NULL };
-	char		 text[FILE_MAX] = "no\n", *name;
+	char		*name;
 
-	if (!instance_default_state(&file, FILE_NAME))
+	if (!instance_default_state(&file, file_name))
 		return cli_usage(cli, "without HOME, nothing is remembered");
-	if (r->is_yes)
-		(void)snprintf(text, sizeof(text), "yes\n%s\n%s\n%s\n", r->by,
-		    r->below, r->per_day);
 	name = strrchr(file.default_state, '/');
 	*name++ = '\0';
 	if (fd_mkdir_p(file.state, 0755) == 0 &&
@@ -85,6 +87,43 @@ save(const struct cli *cli, const struct rebuy *r)
 		return 0;
 	cli_fail(cli, NULL, "%s/%s: %s", file.state, name, strerror(errno));
 	return EXIT_CODE_FAILED;
+}
+
+static int
+save(const struct cli *cli, const struct rebuy *r)
+{
+	char	 text[FILE_MAX] = "no\n";
+
+	if (r->is_yes)
+		(void)snprintf(text, sizeof(text), "yes\n%s\n%s\n%s\n", r->by,
+		    r->below, r->per_day);
+	return write_file(cli, FILE_NAME, text);
+}
+
+static const char *
+today(char ret[DAY_SIZE])
+{
+	const time_t	 now = time(NULL);
+	struct tm	 local = { 0 };
+
+	(void)localtime_r(&now, &local);
+	(void)strftime(ret, DAY_SIZE, "%F\n", &local);
+	return ret;
+}
+
+static bool
+was_unanswered_today(void)
+{
+	struct instance	 file = { .state = NULL };
+	char		*text = NULL, day[DAY_SIZE];
+	bool		 is_today;
+
+	if (!instance_default_state(&file, SILENCE_NAME) ||
+	    fd_read_file(file.state, FILE_MAX, &text, NULL) != 0)
+		return false;
+	is_today = strcmp(text, today(day)) == 0;
+	mem_free(text);
+	return is_today;
 }
 
 /* Earlier releases leave the marker empty. */
@@ -113,38 +152,69 @@ may_ask(const struct cli *cli, const struct instance *o)
 }
 
 /* It reads one line, since what follows belongs to the program. */
-static bool
-says_yes(void)
+static enum reply
+read_reply(void)
 {
 	struct pollfd	 in = { .fd = STDIN_FILENO, .events = POLLIN };
-	char		 line[256] = "";
+	const int	 ready = poll(&in, 1, REPLY_MS);
+	char		 line[256] = "", word[8], rest;
 
-	if (poll(&in, 1, REPLY_MS) == 1 &&
-	    read(in.fd, line, sizeof(line) - 1) > 0)
-		return strcasecmp(line, "y\n") == 0 ||
-		    strcasecmp(line, "yes\n") == 0;
-	(void)tcflush(in.fd, TCIFLUSH);
-	(void)fputs("no\n", stderr);
-	return false;
+	if (ready != 1 || read(in.fd, line, sizeof(line) - 1) <= 0) {
+		(void)tcflush(in.fd, TCIFLUSH);
+		(void)fputc('\n', stderr);
+		return ready == 0 ? REPLY_SILENCE : REPLY_OTHER;
+	}
+	if (sscanf(line, "%7s %c", word, &rest) != 1)
+		return REPLY_OTHER;
+	if (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0)
+		return REPLY_YES;
+	if (strcasecmp(word, "n") == 0 || strcasecmp(word, "no") == 0)
+		return REPLY_NO;
+	return REPLY_OTHER;
+}
+
+static void
+print_question(const struct instance *o)
+{
+	(void)fflush(stdout);
+	(void)fprintf(stderr, "After a server error or a lost response, a call "
+	    "may have been billed.\nBuy such calls again automatically, in all "
+	    "runs and batches?\n"
+	    "  y  Yes, if one is expected to cost less than $" RESEND_BELOW
+	    ", for at most $" RESEND_PER_DAY " a day.\n"
+	    "     This may pay twice.\n"
+	    "  n  No. %s.\n"
+	    "Enter means no for this start only; `payonce rebuy` changes a "
+	    "reply. [y/n] ", o->role == INSTANCE_BATCH ?
+	    "Such a row then waits for you, and a program's retries fail" :
+	    "The program's retries then fail, and its result may be "
+	    "incomplete");
 }
 
 void
 rebuy_ask(const struct cli *cli, const struct instance *o, struct rebuy *ret)
 {
+	static bool	 has_asked;	/* a command may join twice */
+	enum reply	 reply;
+	char		 day[DAY_SIZE];
+
 	rebuy_read(ret);
-	if (ret->is_known || !may_ask(cli, o))
+	if (ret->is_known || has_asked || !may_ask(cli, o) ||
+	    was_unanswered_today())
 		return;
-	(void)fflush(stdout);
-	(void)fputs("After a server error or a lost response, a call may have "
-	    "been billed, so it\nwaits for your decision.  Buy such calls "
-	    "again automatically, if one is\nexpected to cost less than $"
-	    RESEND_BELOW ", for at most $" RESEND_PER_DAY " a day?  This may "
-	    "pay twice.\nThe reply holds for all runs and batches; "
-	    "`payonce rebuy` changes it. [y/N] ", stderr);
-	ret->is_known = true;
-	if (says_yes())
+	has_asked = true;
+	print_question(o);
+	reply = read_reply();
+	if (reply == REPLY_YES)
 		agree(ret, cli_who(), RESEND_BELOW, RESEND_PER_DAY);
-	(void)save(cli, ret);
+	else if (reply == REPLY_NO)
+		ret->is_known = true;
+	else if (reply == REPLY_SILENCE)
+		(void)write_file(cli, SILENCE_NAME, today(day));
+	if (ret->is_known)
+		(void)save(cli, ret);
+	else
+		(void)fputs("No for this start.\n", stderr);
 }
 
 static void
@@ -172,10 +242,11 @@ print(const struct rebuy *r)
 		    "    payonce rebuy no\n", r->below, r->per_day,
 		    by != NULL ? by : "");
 	else
-		(void)printf("%s: a lost call waits for your decision.  To buy "
-		    "cheap ones again, which may pay twice:\n    payonce rebuy "
-		    "yes --below " RESEND_BELOW " --per-day " RESEND_PER_DAY
-		    "\n", r->is_known ? "You decided against it" :
+		(void)printf("%s: a lost call waits for your decision, and a "
+		    "program's\nretries of it fail.  To buy cheap ones again, "
+		    "which may pay twice:\n    payonce rebuy yes --below "
+		    RESEND_BELOW " --per-day " RESEND_PER_DAY "\n",
+		    r->is_known ? "You decided against it" :
 		    "Nothing is decided");
 	mem_free(by);
 }

@@ -97,7 +97,7 @@ class User:
         shell, answered, stopped_at = Shell(self.desk, typed, variables), 0, None
         deadline, is_stuck, has_job = time.monotonic() + PATIENCE, False, False
         while shell.read(0.05):
-            if shell.shown(answered).endswith(("[y/N] ", "Type yes: ")):
+            if shell.shown(answered).endswith(("[y/N] ", "[y/n] ", "Type yes: ")):
                 is_yes = agrees and "automatically" not in shell.shown(answered)
                 self.history.add("answer", is_yes=is_yes)
                 answered = len(shell.raw)
