@@ -1,5 +1,5 @@
 /*
- * bypass.c - the closing lines about calls that payonce may not have seen: at
+ * bypass.c - the warnings about calls that payonce may not have seen: at
  * hosts that it does not know, and in processes without the preload.
  */
 #include <stdlib.h>
@@ -22,6 +22,13 @@ struct host {
 	long long	 posts;
 };
 
+struct hosts {
+	struct host	 list[HOSTS_COUNTED];
+	size_t		 count;
+	long		 offset;	/* of the first unread line */
+};
+
+/* The busiest host comes first. */
 static int
 compare_hosts(const void *x, const void *y)
 {
@@ -41,71 +48,98 @@ bypass_open_note(const struct attempt *a, const char *name)
 }
 
 /*
- * The modules write a line for each POST, with the end of its path.  --protect
- * would not record a request for a token.  The busiest host comes first.
+ * Adds the new lines.  The modules write one for each POST, with the end of its
+ * path.  --protect would not record a request for a token.
  */
-static size_t
-read_hosts(const struct attempt *a, struct host ret[HOSTS_COUNTED])
+static void
+read_hosts(const struct attempt *a, struct hosts *h)
 {
 	char	 name[HOST_LEN], *tab;
-	size_t	 count = 0, i;
+	size_t	 i;
 	FILE	*file = bypass_open_note(a, ".hosts");
 
 	if (file == NULL)
-		return 0;
-	while (fgets(name, sizeof(name), file) != NULL) {
+		return;
+	(void)fseek(file, h->offset, SEEK_SET);
+	while (fgets(name, sizeof(name), file) != NULL && !feof(file)) {
+		h->offset = ftell(file);
 		name[strcspn(name, "\n")] = '\0';
 		tab = name + strspn(name, HOST_CHARACTERS);
 		if (*tab != '\t' || auth_token_is_path(tab + 1))
 			continue;
 		*tab = '\0';
-		for (i = 0; i < count && strcmp(ret[i].name, name) != 0;)
+		for (i = 0; i < h->count && strcmp(h->list[i].name, name) != 0;)
 			i++;
-		if (i == count && count < HOSTS_COUNTED) {
-			ret[count++].posts = 0;
-			memcpy(ret[i].name, name, sizeof(name));
-		}
-		if (i < count)
-			ret[i].posts++;
+		if (i == h->count && h->count < HOSTS_COUNTED)
+			memcpy(h->list[h->count++].name, name, sizeof(name));
+		if (i < h->count)
+			h->list[i].posts++;
 	}
 	(void)fclose(file);
-	qsort(ret, count, sizeof(*ret), compare_hosts);
-	return count;
 }
 
 bool
 bypass_has_hosts(const struct attempt *a)
 {
-	struct host	 hosts[HOSTS_COUNTED];
+	struct hosts	 hosts = { .count = 0 };
 	FILE		*channels = bypass_open_note(a, ".channels");
 
 	if (channels == NULL)
 		channels = bypass_open_note(a, ".bun-fetch");
-	if (channels == NULL)
-		return read_hosts(a, hosts) > 0;
+	if (channels == NULL) {
+		read_hosts(a, &hosts);
+		return hosts.count > 0;
+	}
 	(void)fclose(channels);
 	return true;
 }
 
 static void
+advise_protect(const struct host *h, const char *action)
+{
+	(void)fprintf(stderr, "  If %s charges for each call, %s. That buys "
+	    "its calls again (%lld so far), and the calls that build on their "
+	    "responses:\n", h->name, action, h->posts);
+	again_print(stderr, &(struct again){ .option = "--protect",
+	    .value = h->name });
+}
+
+void
+bypass_warn_hosts(const struct attempt *a)
+{
+	static struct hosts	 hosts;
+	const size_t		 named = hosts.count;
+
+	if (a->cli->is_json || named >= HOSTS_SHOWN)
+		return;
+	read_hosts(a, &hosts);
+	for (size_t i = named; i < hosts.count && i < HOSTS_SHOWN; i++) {
+		(void)fprintf(stderr, "payonce: warning: a POST with a key "
+		    "goes to %s, which is not protected.\n",
+		    hosts.list[i].name);
+		advise_protect(&hosts.list[i], "stop and protect it");
+	}
+}
+
+static void
 print_hosts(const struct attempt *a)
 {
-	struct host	 hosts[HOSTS_COUNTED];
-	const size_t	 count = read_hosts(a, hosts);
-	const size_t	 shown = count < HOSTS_SHOWN ? count : HOSTS_SHOWN;
+	struct hosts	 hosts = { .count = 0 };
+	size_t		 shown;
 
-	if (count == 0)
+	read_hosts(a, &hosts);
+	if (hosts.count == 0)
 		return;
+	qsort(hosts.list, hosts.count, sizeof(*hosts.list), compare_hosts);
+	shown = hosts.count < HOSTS_SHOWN ? hosts.count : HOSTS_SHOWN;
 	(void)fputs("payonce: POSTs with a key went past payonce to", stderr);
 	for (size_t i = 0; i < shown; i++)
 		(void)fprintf(stderr, "%s %s (%lld)", i > 0 ? "," : "",
-		    hosts[i].name, hosts[i].posts);
-	(void)fprintf(stderr, "%s.\n  If %s charges for each call, protect it "
-	    "from now on, which buys those calls once more:\n", count > shown ?
-	    " and other hosts" : "", shown > 1 ? "one of them" : "it");
+		    hosts.list[i].name, hosts.list[i].posts);
+	(void)fputs(hosts.count > shown ? " and other hosts.\n" : ".\n",
+	    stderr);
 	for (size_t i = 0; i < shown; i++)
-		again_print(stderr, &(struct again){ .option = "--protect",
-		    .value = hosts[i].name });
+		advise_protect(&hosts.list[i], "protect it");
 }
 
 static void
@@ -126,14 +160,32 @@ print_bun_fetch(const struct attempt *a)
 	mem_free(shown);
 }
 
-/* The variable of a key that was not replaced, if no module was loaded. */
-static const char *
-find_exposed_key(const struct attempt *a)
+static bool
+is_preloaded(const struct attempt *a)
 {
 	char	 path[PATH_MAX + 16];
 
 	(void)snprintf(path, sizeof(path), "%s/.loaded", a->notes);
-	if (a->notes[0] != '\0' && access(path, F_OK) == 0)
+	return a->notes[0] != '\0' && access(path, F_OK) == 0;
+}
+
+void
+bypass_warn_silence(struct attempt *a)
+{
+	if (a->own == NULL || a->cli->is_json || a->choices.only_replays ||
+	    is_preloaded(a))
+		return;
+	if (report_get(a, "") && !report_has_requests(a))
+		(void)fputs("payonce: warning: no call has arrived yet. If the "
+		    "program is making any, they are not protected.\n"
+		    HOW_TO_CONNECT, stderr);
+}
+
+/* The variable of a key that was not replaced, if no module was loaded. */
+static const char *
+find_exposed_key(const struct attempt *a)
+{
+	if (is_preloaded(a))
 		return NULL;
 	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
 		const char	*name = sdk_variable(s->keys);

@@ -100,27 +100,29 @@ limit_gaps_report(struct attempt *a)
 
 /* Returns the query that confirms the warning, or NULL if none was due. */
 static char *
-warn_next_unpriced(const struct attempt *a)
+warn_next_unpriced(const struct attempt *a, const char *member)
 {
 	struct jtext_iter	 it;
 	struct jtext		 name, call;
 	char			 vendor[TEXT_MAX], path[TEXT_MAX];
-	char			 model[TEXT_MAX];
+	char			 model[TEXT_MAX], key[TEXT_MAX];
 
-	jtext_iter_init(&it, report_member(a, "first_unpriced"));
+	jtext_iter_init(&it, report_member(a, member));
 	while (jtext_iter_next(&it, &name, &call)) {
 		if (is_true(jtext_child(call, "is_said")))
 			continue;
+		(void)text_of(name, "", key);
+		(void)text_of(jtext_child(call, "vendor"), key, vendor);
 		(void)text_of(jtext_child(call, "path"), "", path);
 		(void)fprintf(stderr, "payonce: warning: %s at %s has no known "
 		    "price. Its calls are sent and replayed, but a limit "
 		    "counts them only %s%s%sUSD.\n", text_of(jtext_child(
 		    call, "model"), path, model),
-		    protected_host_show_name(text_of(name, "", vendor)),
+		    protected_host_show_name(vendor),
 		    path[0] != '\0' ? "with --price " : "after `payonce prices "
 		    "import` or `prices set`, or with --estimate ", path,
 		    path[0] != '\0' ? "=" : "");
-		return mem_printf("?said=%s", vendor);
+		return mem_printf("?said=%s", key);
 	}
 	return NULL;
 }
@@ -130,8 +132,12 @@ limit_gaps_warn_unpriced(struct attempt *a)
 {
 	char	*query;
 
-	for (int i = 0; i < SDKS && (query = warn_next_unpriced(a)) != NULL;
-	    i++) {
+	for (int i = 0; i < SDKS; i++) {
+		query = warn_next_unpriced(a, "first_unpriced");
+		if (query == NULL)
+			query = warn_next_unpriced(a, "later_unpriced");
+		if (query == NULL)
+			return;
 		(void)report_put(a, query);
 		mem_free(query);
 	}

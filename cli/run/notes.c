@@ -234,16 +234,6 @@ notes_print_lookups(const struct attempt *a)
 }
 
 void
-notes_print_unpriced(const struct attempt *a)
-{
-	char	 path[TEXT_MAX];
-
-	if (*text_of(report_member(a, "unpriced_path"), "", path) != '\0')
-		(void)fprintf(stderr, "payonce: a POST to %s has no known "
-		    "price, so the sums leave out what it costs.\n", path);
-}
-
-void
 notes_print_corrections(const struct attempt *a)
 {
 	struct jtext_iter	 it;

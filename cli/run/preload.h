@@ -47,6 +47,15 @@ void	key_adoption_serve(struct attempt *);
 
 /* bypass.c */
 
+#define HOW_TO_CONNECT \
+	"  To connect a program in Go, Rust or the like, export its key " \
+	"(such as OPENAI_API_KEY), and remove the vendor's address from its " \
+	"settings.\n"
+
+/* Names the first few unknown hosts that get a POST with a key, each once. */
+void	bypass_warn_hosts(const struct attempt *);
+/* Warns unless a request or the preload has appeared; replaces the report. */
+void	bypass_warn_silence(struct attempt *);
 /* Returns whether payonce cannot know that it has seen every call. */
 bool	bypass_print(const struct attempt *);
 /* Whether it will name a host. */

@@ -40,6 +40,14 @@ report_takes_clock(const struct attempt *a)
 	return is_true(report_member(a, "takes_clock"));
 }
 
+bool
+report_has_requests(const struct attempt *a)
+{
+	return report_count(a, "arrived") + report_count(a, "direct") > 0 ||
+	    !jtext_is_empty(report_member(a, "causes")) ||
+	    is_true(report_member(a, "has_responded"));
+}
+
 static CURLcode
 transfer(struct attempt *a, const char *url, bool is_put, struct buf *body)
 {

@@ -91,6 +91,8 @@ struct jtext	 report_kind(const struct attempt *, struct jtext name,
 bool	 report_is_old(const struct attempt *);
 /* Whether it is of 0.10.0 or later, and takes clock, directory and failed. */
 bool	 report_takes_clock(const struct attempt *);
+/* Whether the program has made any request that payonce has counted. */
+bool	 report_has_requests(const struct attempt *);
 /* The prefix of the account with that key file; absent without one. */
 struct jtext	 report_prefix(const struct attempt *, const char *vendor);
 /* The path for OpenAI's SDK, which many vendors speak; false: there is none. */
@@ -171,7 +173,6 @@ void	 notes_print_open(const struct attempt *);
 void	 notes_print_queued(const struct attempt *);
 void	 notes_print_expiry(const struct attempt *);
 void	 notes_print_lookups(const struct attempt *);
-void	 notes_print_unpriced(const struct attempt *);
 void	 notes_print_corrections(const struct attempt *);
 /* Names the fees that the amounts leave out; false if there are none. */
 bool	 notes_print_fees(const struct attempt *);

@@ -41,12 +41,11 @@ print_money(const struct attempt *a, const char *name, const char *word)
 	(void)fprintf(stderr, "%s %s", n == 0 ? "$0.00" : "", word);
 }
 
-/* --price may be repeated; any other value replaces the old one. */
 void
 summary_print_again(const char *option, const char *value)
 {
 	again_print(stderr, &(struct again){ .option = option, .value = value,
-	    .dropped = strcmp(option, "--price") != 0 ? option : NULL });
+	    .dropped = option });
 }
 
 char *
@@ -168,24 +167,6 @@ advise_estimate(const struct attempt *a)
 	summary_print_again("--estimate", example);
 }
 
-/* The amount is only an example, which fits an unused limit. */
-static void
-advise_price(const struct attempt *a, struct jtext cause)
-{
-	char	 text[TEXT_MAX], half[MONEY_MAX] = "1";
-	char	 value[TEXT_MAX + MONEY_MAX];
-
-	if (decimal_is_above("2", text_of(report_member(a, "limit"), "2",
-	    text)))
-		(void)num_decimal_mul(text, "0.5", half, sizeof(half));
-	(void)snprintf(value, sizeof(value), "%s=%s", text_of(jtext_child(cause,
-	    "path"), "/", text), half);
-	(void)fputs("  Such a request may cost any amount. To send it, replace "
-	    "the amount in --price\n  by what you expect it to cost:\n",
-	    stderr);
-	summary_print_again("--price", value);
-}
-
 /* Returns whether the run needs another option in order to continue. */
 static bool
 advise_refused(const struct attempt *a)
@@ -195,7 +176,7 @@ advise_refused(const struct attempt *a)
 	const struct jtext unpriced = cause_of(a, "unpriced_path");
 
 	if (unpriced.at != NULL)
-		advise_price(a, unpriced);
+		prices_advise_paths(a, "To send them");
 	if (cause_of(a, "no_price").at != NULL)
 		advise_estimate(a);
 	if (has_limit && cause_of(a, "run_limit").at != NULL)
@@ -261,6 +242,7 @@ print_sums(const struct attempt *a, bool may_lack_calls)
 	    { "unbilled", "of it estimated" }, { "reserved", "reserved" },
 	    { "at_risk", "at risk" } };
 	static const char *const counts[][2] = {
+	    { "without_result", "got no result" },
 	    { "parked", "with an unknown outcome" },
 	    { "rebought", "bought again" }, { "unpriced", "without a price" },
 	    { "direct", "sent directly" }, { "refused", "refused" },
@@ -289,6 +271,15 @@ print_sums(const struct attempt *a, bool may_lack_calls)
 	(void)fputc('\n', stderr);
 }
 
+/* --retry-parked buys calls even if the program does not ask for them. */
+static bool
+has_no_sums(const struct attempt *a)
+{
+	return a->own != NULL && !a->choices.only_replays &&
+	    report_count(a, "bought") + report_count(a, "parked") == 0 &&
+	    jtext_is_empty(report_member(a, "at_risk"));
+}
+
 void
 summary_print(const struct attempt *a, int status)
 {
@@ -296,19 +287,21 @@ summary_print(const struct attempt *a, int status)
 	const bool		 has_started = !WIFEXITED(status) ||
 				    (WEXITSTATUS(status) != NOT_FOUND &&
 				    WEXITSTATUS(status) != CANNOT_EXECUTE);
+	const bool		 is_unreached = has_started &&
+				    !report_is_old(a) &&
+				    !report_has_requests(a) &&
+				    !bypass_has_hosts(a);
 	const struct jtext	 passed = cause_of(a, "passed");
 	char			 path[TEXT_MAX];
 	struct refusal_needs	 needs = { false, false };
-	bool			 needs_option = false;
+	bool			 needs_option = false, may_lack_calls;
 
 	if (a->cli->is_json) {
 		(void)fprintf(stderr, "%s\n", buf_text(&a->report));
 		return;
 	}
 	prices_print_notes(a);
-	if (has_started && !report_is_old(a) &&
-	    report_count(a, "arrived") + report_count(a, "direct") == 0 &&
-	    jtext_is_empty(report_member(a, "causes")) && !bypass_has_hosts(a))
+	if (is_unreached)
 		variables_print_unused(a, has_failed);
 	if (passed.at != NULL)
 		(void)fprintf(stderr, "payonce: warning: --pass forwarded %lld "
@@ -340,9 +333,14 @@ summary_print(const struct attempt *a, int status)
 	if (has_failed && report_count(a, "last_task") > 0)
 		print_last(a);
 	(void)notes_print_signed(a, true);
-	notes_print_unpriced(a);
+	prices_print_paths(a);
 	(void)notes_print_fees(a);
 	notes_print_corrections(a);
 	limit_gaps_print(a);
-	print_sums(a, bypass_print(a));
+	may_lack_calls = bypass_print(a);
+	if (is_unreached && has_no_sums(a))
+		(void)fprintf(stderr, "payonce: run %s: no call arrived, so "
+		    "what the program has spent is unknown\n", a->name);
+	else
+		print_sums(a, may_lack_calls);
 }

@@ -177,23 +177,23 @@ variables_print_unused(const struct attempt *a, bool has_failed)
 {
 	const char	*name;
 
-	(void)fprintf(stderr, "payonce: warning: no call arrived. If the "
-	    "program made any, nothing was protected: it must read its base "
-	    "URL from the environment%s.\n", a->notes[0] == '\0' ? "" :
-	    ", unless it is Python, Node.js or Bun and keeps PYTHONPATH, "
-	    "NODE_OPTIONS or BUN_OPTIONS");
-	if (a->own != NULL && a->own->vendors[0] == '\0' &&
-	    !a->choices.only_replays)
-		(void)fputs("  A base URL is set only for a key that is "
-		    "exported, or in --env-file FILE.\n", stderr);
+	(void)fputs("payonce: warning: no call arrived. If the program made "
+	    "any, they were not protected.\n", stderr);
+	if (a->own != NULL && !a->choices.only_replays)
+		(void)fputs(HOW_TO_CONNECT, stderr);
+	else
+		(void)fputs("  It must read its base URL from the "
+		    "environment.\n", stderr);
+	if (a->notes[0] != '\0')
+		(void)fputs("  Python, Node.js and Bun need only keep "
+		    "PYTHONPATH, NODE_OPTIONS and BUN_OPTIONS.\n", stderr);
 	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
 		if ((name = sdk_variable(s->keys)) == NULL)
 			continue;
 		if (has_failed && s->urls[0] != NULL &&
 		    text_is_same(getenv(name), a->key))
-			(void)fprintf(stderr, "  %s was replaced by payonce's "
-			    "key, which the vendor refuses. Use the base URL "
-			    "$%s%s.\n", name, s->urls[0], s->path);
+			(void)fprintf(stderr, "  The program's %s is valid "
+			    "only at the address in %s.\n", name, s->urls[0]);
 		else if (s->urls[0] == NULL &&
 		    report_prefix(a, s->vendor).at != NULL)
 			(void)fprintf(stderr, "  For %s, use the base URL "

@@ -1,7 +1,7 @@
 /*
  * watcher.c - a process beside the command that speaks for payonce run.
  *
- * It adopts the keys that the program sends.
+ * It adopts the keys that the program sends, and warns of unprotected calls.
  * It says once that calls are waiting, and whenever their requests fail for a
  * new cause.  Under --real-money it stops a command whose key stays refused.
  * And if payonce run is killed, the kernel ends only the command's first
@@ -22,7 +22,7 @@
 #include "common/mono.h"
 #include "provider/json.h"
 
-enum { TICK_MS = 100, REPORT_MS = 1000, GRACE_MS = 5000 };
+enum { TICK_MS = 100, REPORT_MS = 1000, GRACE_MS = 5000, SILENT_MS = 10000 };
 
 /* A run's --estimate ends the wait only if no bill will come. */
 static const char *
@@ -103,7 +103,12 @@ watch(struct attempt *a, int fd, pid_t run)
 	uint64_t	 told = 0;
 	struct mono	 refused_at = mono_now();
 	bool		 may_end = a->own != NULL;
+	struct mono	 silent_at = mono_add_ms(mono_now(), SILENT_MS);
+	bool		 has_checked_silence = false;
+	static char	 line[BUFSIZ];
 
+	/* The watcher is killed at any moment, and must leave whole lines. */
+	(void)setvbuf(stderr, line, _IOLBF, sizeof(line));
 	(void)setsid();
 	(void)close(STDIN_FILENO);
 	(void)dup2(STDERR_FILENO, STDOUT_FILENO);
@@ -112,6 +117,11 @@ watch(struct attempt *a, int fd, pid_t run)
 	while (poll(fds, 2, TICK_MS) <= 0 || fds[0].revents == 0) {
 		key_adoption_serve(a);
 		limit_gaps_warn_direct(a);
+		bypass_warn_hosts(a);
+		if (!has_checked_silence && mono_left_ms(silent_at) <= 0) {
+			has_checked_silence = true;
+			bypass_warn_silence(a);
+		}
 		if (mono_left_ms(report_at) > 0)
 			continue;
 		report_at = mono_add_ms(mono_now(), REPORT_MS);
@@ -135,6 +145,7 @@ watch(struct attempt *a, int fd, pid_t run)
 		limit_gaps_warn_unpriced(a);
 		limit_gaps_report(a);
 	}
+	bypass_warn_hosts(a);
 	if (report_put(a, "?killed") && !a->cli->is_json)
 		(void)fprintf(stderr, "payonce: run %s was killed; what is "
 		    "left of its command can buy nothing more\n", a->name);

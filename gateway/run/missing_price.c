@@ -1,7 +1,7 @@
 /*
  * missing_price.c - admits a new call with the vendor's own key, which a limit
- * must not refuse for lack of a price.  A vendor's first one without a price
- * waits until `payonce run` has printed its warning.
+ * must not refuse for lack of a price.  If `payonce run` is to warn of it, the
+ * call waits until that warning is printed.
  */
 #include <string.h>
 #include <time.h>

@@ -3,7 +3,8 @@
 
 -- Exempts the open request p_token from needing a price.  must_wait: it has none, and
 -- `payonce run` has yet to warn of that.  Its program may have outlived that command,
--- so the wait is limited.
+-- so the wait is limited.  A vendor's first such request gets a warning under the vendor's
+-- name.  Under a budget, so do a few more models and paths, under other names.
 CREATE OR REPLACE FUNCTION payonce.run_exempt(p_token text, p_vendor text, p_kind text,
     p_model text, p_is_unlisted boolean, p_has_price boolean, OUT must_wait boolean,
     OUT state text, OUT message text)
@@ -13,6 +14,9 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	a	payonce.run_attempt;
+	v_call	jsonb := jsonb_build_object(CASE WHEN p_is_unlisted THEN 'path' ELSE 'model' END,
+		    coalesce(p_model, p_kind));
+	v_name	text := p_vendor;
 BEGIN
 	UPDATE payonce.run_call c SET is_exempt = true WHERE c.token = p_token
 	RETURNING c.job_id, c.attempt INTO a.job_id, a.attempt;
@@ -21,13 +25,18 @@ BEGIN
 		WHERE (u.attempt, u.job_id) = (a.attempt, a.job_id) AND u.estimate IS NOT NULL)) THEN
 		RETURN;
 	END IF;
-	UPDATE payonce.run_attempt u SET unpriced = coalesce(u.unpriced, '{}')
-	    || jsonb_build_object(p_vendor, jsonb_build_object('since', clock_timestamp(),
-		CASE WHEN p_is_unlisted THEN 'path' ELSE 'model' END, coalesce(p_model, p_kind)))
-	 WHERE (u.attempt, u.job_id) = (a.attempt, a.job_id) AND u.unpriced->p_vendor IS NULL;
 	a := payonce.run_living_attempt(a.job_id, a.attempt);
-	must_wait := a.unpriced->p_vendor->'is_said' IS NULL AND clock_timestamp()
-	    < (a.unpriced->p_vendor->>'since')::timestamptz + interval '8 seconds';
+	IF NOT a.unpriced->p_vendor @> v_call AND payonce.run_budget(a.job_id) IS NOT NULL THEN
+		v_call := v_call || jsonb_build_object('vendor', p_vendor);
+		v_name := encode(payonce.url_digest(v_call::text), 'hex');
+	END IF;
+	UPDATE payonce.run_attempt u SET unpriced = coalesce(u.unpriced, '{}')
+	    || jsonb_build_object(v_name, v_call || jsonb_build_object('since', clock_timestamp()))
+	 WHERE (u.attempt, u.job_id) = (a.attempt, a.job_id) AND u.unpriced->v_name IS NULL
+	   AND (v_name = p_vendor OR (SELECT count(*) FROM jsonb_object_keys(u.unpriced)) < 5);
+	a := payonce.run_living_attempt(a.job_id, a.attempt);
+	must_wait := a.unpriced->v_name->'is_said' IS NULL AND clock_timestamp()
+	    < (a.unpriced->v_name->>'since')::timestamptz + interval '8 seconds';
 EXCEPTION WHEN OTHERS THEN
 	state := SQLSTATE;
 	message := SQLERRM;
@@ -45,7 +54,7 @@ BEGIN
 		payonce.run_print_of(t.dedupe_key), payonce.run_n_of(t.dedupe_key)));
 END $$;
 
--- Applies the parameters said=VENDOR and direct=VENDOR:CALLS,... of a PUT, and returns
+-- Applies the parameters said=NAME and direct=VENDOR:CALLS,... of a PUT, and returns
 -- the report's members for both kinds of call.
 CREATE OR REPLACE FUNCTION payonce.run_uncounted(p_job bigint, p_attempt text, o jsonb)
 RETURNS jsonb LANGUAGE plpgsql SECURITY DEFINER
@@ -53,6 +62,8 @@ RETURNS jsonb LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	a	payonce.run_attempt;
+	v_first	jsonb;
+	v_later	jsonb;
 BEGIN
 	IF o->>'direct' !~ '^([\w.-]+:[0-9]{1,15}(,|$))+$' THEN
 		RAISE 'direct must be VENDOR:CALLS; commas separate several'
@@ -67,7 +78,11 @@ BEGIN
 		 WHERE (u.attempt, u.job_id) = (p_attempt, p_job);
 	END IF;
 	SELECT * INTO a FROM payonce.run_attempt u WHERE (u.attempt, u.job_id) = (p_attempt, p_job);
-	RETURN jsonb_build_object('first_unpriced', coalesce(a.unpriced, '{}'),
+	SELECT jsonb_object_agg(e.key, e.value) FILTER (WHERE NOT e.value ? 'vendor'),
+	       jsonb_object_agg(e.key, e.value) FILTER (WHERE e.value ? 'vendor')
+	  INTO v_first, v_later FROM jsonb_each(a.unpriced) e;
+	RETURN jsonb_build_object('first_unpriced', coalesce(v_first, '{}'),
+	    'later_unpriced', coalesce(v_later, '{}'),
 	    'missing_fees', (SELECT string_agg(DISTINCT f.fee, ', ') FROM payonce.missing_fee f
 		WHERE f.job_id = p_job),
 	    'corrections', ARRAY(SELECT payonce.correction_notes(p_job)),

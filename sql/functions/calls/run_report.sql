@@ -289,6 +289,55 @@ LANGUAGE sql IMMUTABLE AS $$
 	    'resolve_failed', 'tls_failed'), false)
 $$;
 
+-- Paths for --price that cover p_sent, and those that were refused for lack of a price.  Many
+-- paths probably have ids in them, and are replaced by their parents.
+CREATE OR REPLACE FUNCTION payonce.run_paths_to_price(p_job bigint, p_attempt text, p_sent text[])
+RETURNS text[] LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_paths	text[] := p_sent || ARRAY(SELECT f.path FROM payonce.run_refusal f
+		    WHERE (f.job_id, f.attempt, f.code) = (p_job, p_attempt, 'unpriced_path'));
+BEGIN
+	-- The option cannot name a segment with "=".
+	v_paths := ARRAY(SELECT regexp_replace(p, '(?<=.)/[^/]*=.*', '') FROM unnest(v_paths) p);
+	FOR v_depth IN REVERSE 16 .. 1 LOOP
+		v_paths := ARRAY(SELECT DISTINCT array_to_string((string_to_array(p, '/'))[:v_depth + 1], '/')
+		    FROM unnest(v_paths) p ORDER BY 1);
+		EXIT WHEN cardinality(v_paths) <= 16;
+	END LOOP;
+	RETURN v_paths[:32];
+END $$;
+
+-- The number of an attempt's requests that got the provider's error or no response, and whose
+-- retries did no better.  Those that payonce has refused or parked have counts of their own.
+CREATE OR REPLACE FUNCTION payonce.run_without_result(p_job bigint, p_run text, p_attempt text)
+RETURNS bigint LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	a	payonce.run_attempt;
+	v_failed bigint;
+	v_left	bigint;
+BEGIN
+	SELECT * INTO a FROM payonce.run_attempt u WHERE (u.attempt, u.job_id) = (p_attempt, p_job);
+	-- A retry takes the place of an error status, but follows a failure that came under a 200.
+	SELECT count(*) INTO v_failed
+	  FROM payonce.run_call c JOIN payonce.generation_task t ON t.id = c.task_id
+	 WHERE (c.job_id, c.attempt) = (p_job, p_attempt) AND t.job_id = p_job
+	   AND (t.status = 'FAILED' OR t.id = ANY (a.failed_tasks))
+	   AND (c.got_error OR NOT EXISTS (SELECT FROM payonce.run_call r
+		WHERE (r.job_id, r.print, r.n, r.attempt) = (p_job, c.print, c.n + 1, p_attempt)));
+	-- The caller has left before the response, as after a timeout.
+	SELECT count(*) INTO v_left
+	  FROM payonce.run_call c JOIN payonce.generation_task t
+	    ON t.dedupe_key = payonce.run_key(p_run, c.print COLLATE "default", c.n)
+	 WHERE (c.job_id, c.attempt) = (p_job, p_attempt) AND a.killed_at IS NULL
+	   AND NOT c.is_received AND c.task_id IS NULL AND c.token IS NULL
+	   AND t.submit_started_at IS NOT NULL AND t.status <> 'OUTCOME_UNKNOWN';
+	RETURN v_failed + v_left;
+END $$;
+
 -- The counts and sums of an attempt's marked calls.  One that was requeued since the
 -- attempt began counts as bought, and what its lost attempts may have cost as at risk.
 -- So does one that an earlier attempt had left unsent, as under a limit.
@@ -367,6 +416,8 @@ BEGIN
 	    'bought', count(*) FILTER (WHERE u.class = 'spent'),
 	    'unpriced', count(*) FILTER (WHERE u.cost IS NULL),
 	    'unpriced_path', min(u.path) FILTER (WHERE u.cost IS NULL AND u.class <> 'saved'),
+	    'paths_to_price', payonce.run_paths_to_price(p_job, p_attempt, array_agg(DISTINCT u.path)
+		FILTER (WHERE u.cost IS NULL AND u.class <> 'saved' AND u.path IS NOT NULL)),
 	    'estimated', count(u.cost) FILTER (WHERE u.is_estimate),
 	    'parked', count(*) FILTER (WHERE u.class = 'at_risk'),
 	    'parked_task', min(u.id) FILTER (WHERE u.class = 'at_risk'),
@@ -481,6 +532,8 @@ BEGIN
 		WHERE b.job_id = v_job AND b.by_host = 'payonce run'),
 	    'arrived', (SELECT count(*) FROM payonce.run_call c
 		WHERE c.job_id = v_job AND c.attempt = p_attempt),
+	    'has_responded', EXISTS (SELECT FROM payonce.run_attempt a
+		WHERE (a.attempt, a.job_id) = (p_attempt, v_job) AND a.last_request IS NOT NULL),
 	    'budget', payonce.run_budget(v_job), 'errors', v_errors,
 	    'key_refused', v_refused, 'has_signed_url', v_has_signed,
 	    'clock_miss', payonce.run_clock_miss(v_job, v_run, p_attempt, p_labels),
@@ -548,6 +601,7 @@ BEGIN
 			    payonce.run_unused(v_job, p_attempt))
 			FROM payonce.run_difference(v_job, p_attempt, p_labels) d),
 		    'stuck', payonce.run_stuck(v_job, p_attempt, p_keys),
+		    'without_result', payonce.run_without_result(v_job, v_run, p_attempt),
 		    'partial', payonce.run_partial(v_job, p_attempt),
 		    'limits', payonce.run_limit_reports(v_job, p_attempt),
 		    'repeated', payonce.run_repeated(v_job, v_run, p_attempt),
