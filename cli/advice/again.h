@@ -47,7 +47,8 @@ struct stops {
 	const char		*command;	/* for other verbs, or NULL */
 	bool			 is_batch;
 	unsigned int		 steps;		/* collected so far */
-	int64_t			 parked_task;	/* the first; 0: none */
+	bool			 has_parked;
+	int64_t			 shown_task;	/* for `show`; 0: none */
 	/* What a step does to finished work, as a sentence; or NULL. */
 	const char		*effects[STEP_MAX];
 };

@@ -26,6 +26,15 @@ stops_explain_cause(struct stops *s, const char *cause)
 	s->steps |= c->steps;
 }
 
+/* Whether the provider's own message says more than our sentence for it. */
+static bool
+is_error_response(const char *reason)
+{
+	return strncmp(reason, "http_", 5) == 0 ||
+	    strcmp(reason, "rejected") == 0 ||
+	    strcmp(reason, "refused_for_now") == 0;
+}
+
 static void
 explain(struct stops *s, struct jtext stop)
 {
@@ -34,6 +43,7 @@ explain(struct stops *s, struct jtext stop)
 	const int64_t	 task = json_count(jtext_child(stop, "task"));
 	char		 cause[WORD_MAX] = "", status[WORD_MAX] = "";
 	char		 reason[WORD_MAX] = "", *detail = NULL;
+	bool		 is_lost;
 
 	json_copy(jtext_child(stop, "cause"), cause, sizeof(cause));
 	json_copy(jtext_child(stop, "status"), status, sizeof(status));
@@ -47,12 +57,21 @@ explain(struct stops *s, struct jtext stop)
 		(void)fprintf(s->out, " with %lld vendor batch%s",
 		    (long long)carriers, carriers == 1 ? "" : "es");
 	(void)fputs(":\n", s->out);
-	say(s, words_reason(status, reason));
+	if (detail == NULL || !is_error_response(reason))
+		say(s, words_reason(status, reason));
 	say(s, detail);
 	mem_free(detail);
-	stops_explain_cause(s, cause);
-	if (s->parked_task == 0 && strcmp(status, "OUTCOME_UNKNOWN") == 0)
-		s->parked_task = task;
+	is_lost = strcmp(cause, "lost") == 0;
+	say(s, is_lost ? NULL : cause_find(cause)->explanation);
+	s->steps |= cause_find(cause)->steps;
+	if (strcmp(status, "OUTCOME_UNKNOWN") != 0)
+		return;
+	s->has_parked = true;
+	if (is_lost && is_error_response(reason))
+		say(s, "It may have been billed.");
+	/* After the provider's own error, there is no result to look for. */
+	if (s->shown_task == 0 && !(is_lost && strcmp(reason, "http_500") == 0))
+		s->shown_task = task;
 }
 
 void
@@ -111,11 +130,11 @@ stops_advise(const struct stops *s)
 	for (enum step n = 0; n < STEP_MAX; n++) {
 		const struct next_step	*step = &next_steps[n];
 
-		if (n == STEP_BUY_IF_ABSENT && s->parked_task > 0 &&
+		if (n == STEP_BUY_IF_ABSENT && s->shown_task > 0 &&
 		    s->command != NULL)
 			(void)fprintf(s->out, "  To see more about what is "
 			    "parked:\n    %s show %lld\n", s->command,
-			    (long long)s->parked_task);
+			    (long long)s->shown_task);
 		if ((steps & 1u << n) == 0 || step->option == NULL)
 			continue;
 		introduce(s, n);

@@ -203,6 +203,34 @@ next_cause(struct jtext_iter *it, struct jtext *ret, char ret_code[TEXT_MAX])
 	return false;
 }
 
+/* If only retries were refused, they stand for at least one call. */
+static long long
+count_calls(const struct attempt *a, struct jtext cause, const char *code)
+{
+	const long long	 requests = count_of(jtext_child(cause, "calls"));
+	const long long	 retries = count_of(jtext_child(report_member(a,
+			    "refused_retries"), code));
+
+	if (strcmp(code, "outcome_unknown") == 0 &&
+	    report_count(a, "parked") > 0)
+		return 0;
+	return requests > retries ? requests - retries : 1;
+}
+
+long long
+refusals_count(const struct attempt *a)
+{
+	struct jtext_iter	 it;
+	struct jtext		 cause;
+	char			 code[TEXT_MAX];
+	long long		 calls = 0;
+
+	jtext_iter_init(&it, report_member(a, "causes"));
+	while (next_cause(&it, &cause, code))
+		calls += count_calls(a, cause, code);
+	return calls;
+}
+
 void
 refusals_print(const struct attempt *a)
 {
@@ -211,12 +239,16 @@ refusals_print(const struct attempt *a)
 	char			 code[TEXT_MAX], path[TEXT_MAX];
 	const char		*comma = ":";
 
+	if (refusals_count(a) == 0)
+		return;
 	(void)fprintf(stderr, "payonce: it refused %lld of the program's calls",
-	    report_count(a, "refused"));
+	    refusals_count(a));
 	jtext_iter_init(&it, report_member(a, "causes"));
 	while (next_cause(&it, &cause, code)) {
+		if (count_calls(a, cause, code) == 0)
+			continue;
 		(void)fprintf(stderr, "%s %lld %s%s", comma,
-		    count_of(jtext_child(cause, "calls")), find(code)->words,
+		    count_calls(a, cause, code), find(code)->words,
 		    find(code)->code != NULL ? "" : code);
 		if (*text_of(jtext_child(cause, "path"), "", path) != '\0')
 			(void)fprintf(stderr, " (%s%s)", path, count_of(

@@ -134,6 +134,8 @@ struct refusal_needs {
 	bool	rerun;		/* it may succeed */
 };
 
+/* The refused calls, without retries and without those that are parked. */
+long long	 refusals_count(const struct attempt *);
 /* Prints the line that counts the refused calls by their causes. */
 void	 refusals_print(const struct attempt *);
 /* Prints the step of each cause that no other closing line has one for. */

@@ -88,6 +88,37 @@ explain_decision(const struct attempt *a)
 }
 
 static void
+advise_rebuy(void)
+{
+	char	*program = again_command(NULL, NULL);
+
+	(void)fprintf(stderr, "  To always risk that for cheap calls:\n"
+	    "    %s rebuy yes\n", program != NULL ? program : "payonce");
+	mem_free(program);
+}
+
+/* An error that has stopped a call is printed with that call's advice. */
+static void
+print_errors(const struct attempt *a)
+{
+	struct jtext_iter	 it;
+	struct jtext		 error;
+	char			 text[TEXT_MAX], *sentence;
+
+	jtext_iter_init(&it, report_member(a, "errors"));
+	while (jtext_iter_next(&it, NULL, &error)) {
+		text[0] = '\0';
+		json_copy(jtext_child(error, "last_error"), text, sizeof(text));
+		if (report_find(a, "stops", "detail", text).at != NULL)
+			continue;
+		sentence = errors_sentence(error);
+		if (sentence != NULL)
+			term_wrap(a->cli, stderr, "payonce: ", "  ", sentence);
+		mem_free(sentence);
+	}
+}
+
+static void
 advise_stops(const struct attempt *a, bool may_repeat)
 {
 	char		*command = summary_verb_command(a);
@@ -95,6 +126,9 @@ advise_stops(const struct attempt *a, bool may_repeat)
 			    .prefix = "payonce: ", .command = command,
 			    .steps = may_repeat ? STEP(REPEAT) : 0 };
 
+	if (may_repeat && report_count(a, "refused") == 0 &&
+	    jtext_is_empty(report_member(a, "stops")))
+		(void)fputs("payonce: the program did not finish.\n", stderr);
 	stops_explain(&s, report_member(a, "stops"));
 	if (a->own != NULL &&
 	    jtext_type(report_member(a, "key_refused")) == JTEXT_STRING)
@@ -105,14 +139,10 @@ advise_stops(const struct attempt *a, bool may_repeat)
 	    s.steps == (cause_find("lagging_search")->steps | STEP(REPEAT)))
 		s.steps &= ~STEP(REPEAT);
 	stops_advise(&s);
-	if (a->own != NULL && s.parked_task > 0 && !a->choices.only_replays &&
-	    a->choices.rebuy_below == NULL &&
-	    !is_true(report_member(a, "has_decision")))
-		(void)fputs("  After an HTTP 5xx or a lost response, the "
-		    "program's retry is refused, since the call may have been "
-		    "billed; `payonce rebuy yes` lets it through for cheap "
-		    "calls.\n", stderr);
-	if (a->own == NULL && s.parked_task > 0)
+	if ((s.steps & (STEP(BUY) | STEP(BUY_IF_UNLISTED))) != 0 &&
+	    run_options_lack_rebuy(a))
+		advise_rebuy();
+	if (a->own == NULL && s.has_parked)
 		(void)fputs("  At a service, --retry-parked needs an "
 		    "operator's rights.\n", stderr);
 	mem_free(command);
@@ -213,13 +243,17 @@ is_stuck(const struct attempt *a)
 
 /* Only an error or an unusable answer is worth buying again. */
 static void
-print_last(const struct attempt *a)
+print_last(const struct attempt *a, bool is_signaled)
 {
 	char	 task[24], fault[TEXT_MAX];
 
 	(void)snprintf(task, sizeof(task), "%lld", report_count(a,
 	    "last_task"));
 	(void)text_of(report_member(a, "last_fault"), "", fault);
+	/* Other lines have the cause, or the user has stopped the program. */
+	if (fault[0] == '\0' && (is_signaled || report_count(a, "refused") +
+	    report_count(a, "parked") + report_count(a, "stuck/tasks/0") > 0))
+		return;
 	(void)fprintf(stderr, "payonce: the last call that the program "
 	    "received is task %s%s%s\n", task, fault[0] != '\0' ? ": " : ".",
 	    fault);
@@ -236,6 +270,13 @@ print_last(const struct attempt *a)
 }
 
 static void
+print_count(long long count, const char *words)
+{
+	if (count > 0)
+		(void)fprintf(stderr, "; %lld %s", count, words);
+}
+
+static void
 print_sums(const struct attempt *a, bool may_lack_calls)
 {
 	static const char *const amounts[][2] = {
@@ -245,8 +286,7 @@ print_sums(const struct attempt *a, bool may_lack_calls)
 	    { "without_result", "got no result" },
 	    { "parked", "with an unknown outcome" },
 	    { "rebought", "bought again" }, { "unpriced", "without a price" },
-	    { "direct", "sent directly" }, { "refused", "refused" },
-	    { "queued/calls", "queued" } };
+	    { "direct", "sent directly" } };
 
 	(void)fprintf(stderr, "payonce: run %s: %lld replayed, ", a->name,
 	    report_count(a, "replayed"));
@@ -260,9 +300,9 @@ print_sums(const struct attempt *a, bool may_lack_calls)
 			print_money(a, amounts[i][0], amounts[i][1]);
 		}
 	for (size_t i = 0; i < sizeof(counts) / sizeof(*counts); i++)
-		if (report_count(a, counts[i][0]) > 0)
-			(void)fprintf(stderr, "; %lld %s", report_count(a,
-			    counts[i][0]), counts[i][1]);
+		print_count(report_count(a, counts[i][0]), counts[i][1]);
+	print_count(refusals_count(a), "refused");
+	print_count(report_count(a, "queued/calls"), "queued");
 	if (may_lack_calls)
 		(void)fputs("; other calls may have gone past payonce, so the "
 		    "amounts may be incomplete", stderr);
@@ -312,8 +352,7 @@ summary_print(const struct attempt *a, int status)
 		    "");
 	notes_print_repeated(a);
 	notes_print_differences(a);
-	(void)errors_print(a->cli, stderr, "payonce: ", report_member(a,
-	    "errors"));
+	print_errors(a);
 	if (report_count(a, "refused") > 0) {
 		refusals_print(a);
 		needs = refusals_advise(a);
@@ -331,7 +370,7 @@ summary_print(const struct attempt *a, int status)
 	notes_print_queued(a);
 	notes_print_expiry(a);
 	if (has_failed && report_count(a, "last_task") > 0)
-		print_last(a);
+		print_last(a, WIFSIGNALED(status));
 	(void)notes_print_signed(a, true);
 	prices_print_paths(a);
 	(void)notes_print_fees(a);

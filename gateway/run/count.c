@@ -55,8 +55,11 @@ void
 count_request(struct gateway *g, const struct run_call *r, const char *client,
     const char *code, const char *path)
 {
-	if (r->name[0] != '\0')
-		add_entry(g, r, client, code, path, NULL, NULL);
+	if (r->name[0] == '\0')
+		return;
+	add_entry(g, r, client, code, path, NULL, NULL);
+	if (r->is_retry)
+		add_entry(g, r, client, "retry", code, NULL, NULL);
 }
 
 void

@@ -42,6 +42,7 @@ struct run_call {
 	char		*upload;	/* the key of an upload to be saved */
 	char		*upload_type;	/* see google_upload.c */
 	int64_t		 rebought_attempt; /* requeued for it; 0: none */
+	bool		 is_retry;	/* its SDK says so */
 	bool		 is_polled;	/* its job, to the end, by the run */
 	bool		 may_wait;	/* a report, for calls in flight */
 	bool		 awaits_failure; /* a report, for a job's cost */

@@ -1,5 +1,7 @@
 -- The first rows of job $1 that failed, are parked or have an unusable answer.
-SELECT j.*, coalesce(j.detail, payonce.error_text(t), t.reason) AS why
+-- is_explained: the closing advice covers its error.
+SELECT j.*, coalesce(j.detail, payonce.error_text(t), t.reason) AS why,
+       j.fault IS NULL AND j.detail IS NULL AND NOT payonce.awaits_resend(t.id) AS is_explained
   FROM payonce.job_task j
   JOIN payonce.generation_task t ON t.id = j.task_id
  WHERE j.job_id = $1

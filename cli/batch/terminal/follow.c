@@ -13,6 +13,7 @@
 #include "common/process/exitcodes.h"
 #include "common/report/comparison.h"
 #include "common/report/progress.h"
+#include "common/text.h"
 #include "sql/queries.h"
 
 enum { POLL_MS = 250, LOG_MS = 10000, IDLE_FACTOR = 10 };
@@ -26,20 +27,34 @@ erase(size_t lines)
 		    wait_is_interrupted() ? "\r" : "", lines);
 }
 
+/* Whether these rows have stopped for one error, which the advice repeats. */
+static bool
+share_error(const PGresult *res)
+{
+	for (int i = 0; i < PQntuples(res); i++)
+		if (!db_bool(res, i, "is_explained") ||
+		    !text_is_same(db_text(res, i, "why"),
+		    db_text(res, 0, "why")))
+			return false;
+	return true;
+}
+
 /* Prints the first failures and the summary; returns the number of lines. */
 static size_t
-draw(struct batch *b, const struct progress *p, size_t drawn)
+draw(struct batch *b, const struct progress *p, size_t drawn, bool is_last)
 {
 	PGresult	*res = p->failed + p->parked + p->unusable == 0 ?
 	    NULL : db_query(b->cli, sql_batch_problems, 1,
 	    (const char *[]){ b->job.id });
 	struct table	*t = table_new();
+	const bool	 has_errors = !is_last || !share_error(res);
 	size_t		 lines = 0;
 
 	table_column(t, "ROW", COLUMN_SHRINK);
 	table_column(t, "TASK", COLUMN_RIGHT);
 	table_column(t, "STATUS", 0);
-	table_column(t, "ERROR", COLUMN_SHRINK);
+	if (has_errors)
+		table_column(t, "ERROR", COLUMN_SHRINK);
 	for (int i = 0; i < PQntuples(res); i++) {
 		const char	*status = db_text(res, i, "status");
 		const char	*fault = db_text(res, i, "fault");
@@ -49,7 +64,8 @@ draw(struct batch *b, const struct progress *p, size_t drawn)
 		table_cell(t, fault != NULL ? COLOUR_RED :
 		    words_status_colour(status), fault != NULL ? fault :
 		    words_status(status));
-		table_cell(t, COLOUR_NONE, db_text(res, i, "why"));
+		if (has_errors)
+			table_cell(t, COLOUR_NONE, db_text(res, i, "why"));
 	}
 	erase(drawn);
 	if (PQntuples(res) > 0 && table_print(t, b->cli, stdout) == 0)
@@ -181,7 +197,7 @@ watch(struct batch *b, struct collector *c, size_t *lines,
 			is_explained = limit_explain_wait(b);
 		}
 		if (!cli->is_json && cli->is_tty) {
-			*lines = draw(b, &p, *lines);
+			*lines = draw(b, &p, *lines, false);
 		} else if (!cli->is_json &&
 		    mono_diff_ms(start, logged) > LOG_MS) {
 			(void)watch_summary(cli, b->job.id, &p);
@@ -278,7 +294,11 @@ follow_batch(struct batch *b)
 		erase(lines);
 		if (b->limit > 0 && collect_has_answers(c))
 			collect_show(c);
-		(void)draw(b, &p, 0);
+		/* The advice or the last error has the same cause. */
+		if (b->job.is_at_limit || (p.refusal != REFUSED_NOTHING &&
+		    strcmp(p.errors, "[]") != 0))
+			p.obstacle[0] = '\0';
+		(void)draw(b, &p, 0, true);
 		if (b->limit > 0)
 			preview_project(b);
 		summary_advise(b, &p, collect_has_answers(c));

@@ -437,7 +437,7 @@ END $$;
 -- Whether a code of run_refusal is among the report's causes.
 CREATE OR REPLACE FUNCTION payonce.run_is_cause(p_code text) RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$
-	SELECT p_code NOT IN ('missing', 'recalled', 'deleted', 'streamed', 'without_preload')
+	SELECT p_code NOT IN ('missing', 'recalled', 'deleted', 'streamed', 'without_preload', 'retry')
 $$;
 
 -- Counts refused requests: [{client, name, attempt, code, path}, ...].  One whose
@@ -445,6 +445,7 @@ $$;
 -- The code 'collected' is for run_collected(), and has the task in place of a path.
 -- 'seen' is for run_keep_status(), and has the URL as its request_id.
 -- 'response' is for run_note_response().
+-- 'retry' follows the entry of an SDK's retry, and has that entry's code in place of a path.
 CREATE OR REPLACE FUNCTION payonce.run_refused(p_requests json) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -547,9 +548,11 @@ BEGIN
 		    'calls', cardinality(v_open), 'has_id', t.remote_request_id IS NOT NULL,
 		    'age_s', floor(extract(epoch FROM now() - t.submit_started_at)))
 		FROM payonce.generation_task t WHERE t.id = v_open[1]),
-	    -- A request that opts out of storage cannot be looked up.
+	    -- A request that opts out of storage cannot be looked up, and after an error
+	    -- response there is nothing to find.
 	    'lost_kinds', (SELECT jsonb_agg(DISTINCT t.kind) FROM payonce.generation_task t
 		WHERE t.id = ANY (v_parked) AND payonce.parked_cause(t) = 'lost'
+		  AND concat(t.reason, ' ', payonce.error_text(t)) !~ '^parked_by_user|http[ _][45][0-9]{2}'
 		  AND t.input->'store' IS DISTINCT FROM 'false'))
 	    || coalesce((SELECT jsonb_build_object('not_rebought_task', t.id,
 		    'not_rebought', coalesce(CASE t.status WHEN 'FAILED'

@@ -569,6 +569,9 @@ BEGIN
 		body := body || jsonb_build_object('is_unused', NOT EXISTS (
 			SELECT FROM payonce.generation_task t
 			 WHERE t.job_id = v_job AND t.submit_started_at IS NOT NULL),
+		    'refused_retries', (SELECT jsonb_object_agg(f.path, f.calls) FROM payonce.run_refusal f
+			 WHERE (f.job_id, f.attempt, f.code) = (v_job, p_attempt, 'retry')
+			   AND payonce.run_is_cause(f.path)),
 		    'purged_tasks', ARRAY(SELECT t.id FROM payonce.generation_task t
 			 WHERE body->'causes' @> '[{"code": "purged"}]' AND t.job_id = v_job
 			   AND t.purged_at IS NOT NULL AND payonce.run_of(t.dedupe_key) IS NOT NULL
