@@ -35,6 +35,34 @@ is_error_response(const char *reason)
 	    strcmp(reason, "refused_for_now") == 0;
 }
 
+/*
+ * `show` has the steps for a result that only the provider's dashboard has.
+ * That is unlikely after its own error 500, the most common of these endings.
+ */
+static void
+explain_parked(struct stops *s, int64_t task, const char *cause,
+    const char *reason)
+{
+	const bool	 is_500 = strcmp(reason, "http_500") == 0;
+	const bool	 is_lost = strcmp(cause, "lost") == 0;
+
+	s->has_parked = true;
+	if (is_500 && (is_lost || strcmp(cause, "lookup") == 0)) {
+		say(s, "It may have been billed.");
+		return;
+	}
+	if (is_500 && cause_is_lagging(cause)) {
+		say(s, "The provider lists requests late.");
+		return;
+	}
+	if (!is_lost)
+		say(s, cause_find(cause)->explanation);
+	else if (is_error_response(reason))
+		say(s, "It may have been billed.");
+	if (s->shown_task == 0)
+		s->shown_task = task;
+}
+
 static void
 explain(struct stops *s, struct jtext stop)
 {
@@ -43,7 +71,6 @@ explain(struct stops *s, struct jtext stop)
 	const int64_t	 task = json_count(jtext_child(stop, "task"));
 	char		 cause[WORD_MAX] = "", status[WORD_MAX] = "";
 	char		 reason[WORD_MAX] = "", *detail = NULL;
-	bool		 is_lost;
 
 	json_copy(jtext_child(stop, "cause"), cause, sizeof(cause));
 	json_copy(jtext_child(stop, "status"), status, sizeof(status));
@@ -61,17 +88,11 @@ explain(struct stops *s, struct jtext stop)
 		say(s, words_reason(status, reason));
 	say(s, detail);
 	mem_free(detail);
-	is_lost = strcmp(cause, "lost") == 0;
-	say(s, is_lost ? NULL : cause_find(cause)->explanation);
 	s->steps |= cause_find(cause)->steps;
-	if (strcmp(status, "OUTCOME_UNKNOWN") != 0)
-		return;
-	s->has_parked = true;
-	if (is_lost && is_error_response(reason))
-		say(s, "It may have been billed.");
-	/* After the provider's own error, there is no result to look for. */
-	if (s->shown_task == 0 && !(is_lost && strcmp(reason, "http_500") == 0))
-		s->shown_task = task;
+	if (strcmp(status, "OUTCOME_UNKNOWN") == 0)
+		explain_parked(s, task, cause, reason);
+	else
+		say(s, cause_find(cause)->explanation);
 }
 
 void

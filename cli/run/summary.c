@@ -128,7 +128,8 @@ advise_stops(const struct attempt *a, bool may_repeat)
 
 	if (may_repeat && report_count(a, "refused") == 0 &&
 	    jtext_is_empty(report_member(a, "stops")))
-		(void)fputs("payonce: the program did not finish.\n", stderr);
+		(void)fputs("payonce: the program failed or was stopped.\n",
+		    stderr);
 	stops_explain(&s, report_member(a, "stops"));
 	if (a->own != NULL &&
 	    jtext_type(report_member(a, "key_refused")) == JTEXT_STRING)

@@ -68,6 +68,44 @@ class Models(TestCase):
         self.batch(FLARE, "ended", rows, "--take", "1=1", status=None)
         self.assertEqual(((self.user.dir / "ended/1.png").read_bytes(), media_vendor.take()), (first, []))
 
+    def paste_model(self, said, model, status=0):
+        command = re.search(r"in place of NAME.*\n(.*)", said)[1].replace("NAME", model)
+        return home.finish(self.user.start("sh", "-c", command), status)
+
+    def test_the_rows_of_a_refused_model_stay(self):
+        media_vendor = self.media_vendor
+        self.batch("openai_image", "refused", "aab", "--model", "first")
+        media_vendor.take()
+        files = {path: path.read_bytes() for path in self.user.dir.glob("refused/*.png")}
+        media_vendor.ended |= {"first", "mistyped"}
+        said = self.batch("openai_image", "refused", "aabcd", "--model", "first", status=1)
+        self.assertIn("keeps the 3 finished rows", said)
+        self.assertEqual(said.partition("ROW  TASK")[2].count("No such model"), 1)
+        said = self.paste_model(said, "mistyped", status=1)
+        self.assertIn("keeps the 3 finished rows", said)
+        for expected in [("c", "second"), ("d", "second")], []:
+            self.assertIn('3 rows from "first";', self.paste_model(said, "second"))
+            self.assertEqual(media_vendor.take(), expected)
+        self.paste_model(said, "third")
+        self.assertEqual(media_vendor.take(), [("c", "third"), ("d", "third")])
+        self.assertEqual([path.read_bytes() == data for path, data in files.items()], [True] * 3)
+
+    def test_a_model_that_works_again_is_replaced_in_all_rows(self):
+        def batch(model, rows, *more, status=0):
+            return self.batch("openai_image", "works", rows, "--model", model, *more, status=status)
+
+        batch("flaky", "a")
+        self.media_vendor.ended |= {"flaky", "mistyped"}
+        batch("flaky", "ab", status=1)
+        self.media_vendor.ended.remove("flaky")
+        batch("flaky", "ab", "--retry")
+        self.media_vendor.take()
+        said = batch("mistyped", "ab", status=1)
+        self.assertIn("Any model but flaky buys up to 2 finished rows again", said)
+        for model, expected in ("flaky", []), ("other", [("a", "other"), ("b", "other")]):
+            self.paste_model(said, model)
+            self.assertEqual(self.media_vendor.take(), expected)
+
     def test_kept_is_a_count(self):
         self.batch("gpt-image-1-mini", "kept", "abc", "--limit", "2")
         self.assertRegex(self.batch(FLARE, "kept", "abc", "--dry-run"), r"(?s)sends +row 3\n.*kept +2 rows from")

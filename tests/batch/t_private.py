@@ -104,7 +104,7 @@ class Shop(TestCase):
             "key",
         )
         rig.write("key", "wrong")
-        self.assertIn("is held", rig.run(*batch, status=1))
+        self.assertRegex(rig.run(*batch, status=1), "(?s)waiting for a hold to end.*http 401.*Correct the key")
         self.assertIn("concurrency 8", rig.stderr)
         rig.write("key", '# Groq\r\nexport GROQ_API_KEY="not-a:key" # new\r\n \r\n'.encode("utf-16"))
         rig.run(*batch)

@@ -35,7 +35,7 @@ tar -xf {tarball.name} -C /root
 export OPENAI_API_KEY=made-up OPENAI_BASE_URL=http://127.0.0.1:9/v1
 for state in warm timed timed timed; do
     /root/payonce-*/bin/payonce run start --real-money --state /var/lib/payonce-$state -- true 2>&1 |
-        tail -n 1 | grep replayed
+        tail -n 1 | grep 'run start: no call arrived'
     [ $state = warm ] || echo "$(( ($(date +%s%N) - began) / 1000000 )) ms"
     flock /var/lib/payonce-$state/sandbox.lock true
     began=$(date +%s%N)

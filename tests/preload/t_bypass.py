@@ -44,9 +44,10 @@ class Bypass(testcase.TestCase):
                 self.assertTrue(err.endswith(DOUBT), err)
 
     def test_a_key_that_no_preload_has_guarded(self):
-        self.assertTrue(self.shell("true")[1].endswith(DOUBT))
+        call = 'curl -s $OPENAI_BASE_URL/models -H "Authorization: Bearer $OPENAI_API_KEY"'
+        self.assertTrue(self.shell(call)[1].endswith(DOUBT))
         for program in f"{PYTHON} -c pass", "node -e 0", "bun -e 0":
-            self.assertNotIn("incomplete", self.shell(program)[1])
+            self.assertNotIn("incomplete", self.shell(f"{program}; {call}")[1])
 
     def test_other_hosts_are_named(self):
         keyed = ["https://other.example/v1/speak", {"Ocp-Apim-Subscription-Key": "a-secret"}, {"text": "a"}]
@@ -60,6 +61,16 @@ class Bypass(testcase.TestCase):
         self.assertIn(f"went past payonce to other.example ({len(ALL) + 1}), files.example (1).\n", err)
         self.assertIn(" --protect files.example -- ", err)
         self.assertNotIn("a-secret", "".join(line for line in err.splitlines() if " -- " not in line))
+
+    def test_a_host_is_named_while_the_program_runs(self):
+        keyed = ["https://other.example/v1/speak", {"X-Api-Key": "a-secret"}, {"text": "a"}]
+        run, early = rig.run(self.id(), "sh", "-c", "; cat; ".join([script(["urllib"], keyed)] * 2)), ""
+        while " --protect other.example -- " not in early:
+            early += run.stderr.readline() or self.fail(early)
+        self.assertRegex(early, r"goes to other.example.*\n.*again \(1 so far\), and the calls that build on")
+        late = finish(run)[1]
+        self.assertNotIn("goes to", late)
+        self.assertRegex(late, r"again \(2 so far\), and the calls that build on.*\n.* --protect other.example -- ")
 
     def test_bun_pays_once(self):
         for tag, command in [

@@ -93,15 +93,15 @@ class LostCalls(Base):
     def test_without_a_decision_the_closing_lines_name_the_way_on(self):
         prompts = f"{self.tag} first", f"{self.tag} it's strict retries=2"
         self.ask(prompts[0])
-        self.errors.append((500, "server_error"))
+        self.errors.append((502, "server_error"))
         out, err = self.ask(*prompts, status=3)
-        self.assertEqual(out.split()[2:], ["500", "424"])
+        self.assertEqual(out.split()[2:], ["502", "424"])
         self.assertRegex(err, "(?s)real money with .*OPENAI_API_KEY.*parked.*payonce rebuy yes")
         for text in err, self.ask(*prompts, status=3)[1]:
             self.assertRegex(
                 text.splitlines()[-1],
                 r"1 replayed, .*; 0 bought, \$0.00 spent; "
-                r"\$0.000\d+ at risk; 1 with an unknown outcome; 1 refused$",
+                r"\$0.000\d+ at risk; 1 with an unknown outcome$",
             )
         self.assertIn("server_error", paste(advised(err, " show "))[0])
         self.assertIn("at risk", self.ask(*prompts, more=["--retry-parked"], status=1)[1])
@@ -284,12 +284,13 @@ class Identity(Base):
             first = self.ask(self.tag, more=state)[0]
             err = self.ask(self.tag, more=state, status=1, **moved)[1]
             self.assertRegex(err, f"{vendor.url}/v1, but .* {other.url}/v1")
+            self.assertIn("again there (up to 1 finished)", err)
             self.assertEqual(run_rig.counts(paste(advised(err, f"address {choice}"), **moved)[1]), counts)
             self.assertEqual(len(other.charges[self.tag]), counts[1])
             self.assertEqual(run_rig.counts(self.ask(self.tag, more=state, **moved)[1]), (1, 0))
             self.assertEqual(self.ask(self.tag, more=state)[0], first)
         self.errors = vendor.errors[self.tag]
-        self.errors.append((500, "server_error"))
+        self.errors.append((502, "server_error"))
         err = self.ask(f"{self.tag} lost", more=state)[1]
         self.assertIn("server_error", paste(advised(err, " show "))[0])
 

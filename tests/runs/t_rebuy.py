@@ -13,6 +13,7 @@ from harness.testcase import TestCase
 
 KEYS = ["OPENAI_API_KEY"]
 QUESTION = "again automatically"
+UNDECIDED = "the program's retries fail; `payonce rebuy`"
 tags = (f"tag{n}" for n in itertools.count(1))
 
 
@@ -86,13 +87,16 @@ class Decision(TestCase):
         site.vendor.errors[self.tag].append((500, "server_error"))
         self.assertRegex(run_rig.finish(site.start(*self.command(), keys=KEYS))[1], r"of today's \$0.0016 are used")
 
-    def test_enter_means_no_as_in_the_tutorial(self):
+    def test_only_a_typed_reply_is_stored(self):
         self.errors.append((500, "server_error"))
-        screen = self.at_terminal(self.command(), "\n")
-        self.assertRegex(screen, rf"(?s){QUESTION}.*424")
-        shown = re.search(r"(?m)(^    .*\n)+    .*\[y/N\]", (run_rig.TEST_DIR / "../../doc/TUTORIAL.md").read_text())[0]
-        self.assertEqual(screen.lstrip().partition("[y/N]")[0] + "[y/N]", textwrap.dedent(shown))
-        self.assertNotIn(QUESTION, self.at_terminal(self.command(), ""))
+        for typed in "\n", "not sure\n":
+            screen = self.at_terminal(self.command(), typed)
+            self.assertRegex(screen, rf"(?s){QUESTION}.*No for this start.*{UNDECIDED}.*424")
+            self.assertEqual(json.loads(rebuy("--json")), {"decision": None})
+        shown = re.search(r"(?m)(^    .*\n)+    .*\[y/n\]", (run_rig.TEST_DIR / "../../doc/TUTORIAL.md").read_text())[0]
+        self.assertIn(textwrap.dedent(shown), screen)
+        self.assertRegex(self.at_terminal(self.command(), "N \n"), rf"(?s){QUESTION}.*424")
+        self.assertNotRegex(self.at_terminal(self.command(), ""), f"{QUESTION}|{UNDECIDED}")
         self.assertEqual((json.loads(rebuy("--json")), len(self.charges)), ({"decision": "no"}, 1))
 
     def test_who_is_not_asked(self):
@@ -101,6 +105,7 @@ class Decision(TestCase):
             self.at_terminal(self.command(), "", "set -m; %s & wait"),
             self.at_terminal(self.command("--rebuy-below", "0.1"), ""),
         ]
+        self.assertEqual([UNDECIDED in screen for screen in screens], [True, True, False])
         marker = site.state / "real-money"
         release = marker.read_text()
         self.addCleanup(marker.write_text, release)

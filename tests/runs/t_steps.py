@@ -61,9 +61,13 @@ def causes():
 
 
 def respond(request):
+    if request.path.endswith("/clips"):
+        return 200, JSON, {"id": "clip_1234"}
     if request.method == "POST":
         vendor.sizes.append(len(request.body))
         return 200, JSON, {"request_id": "r", "status": "IN_QUEUE"}
+    if "/clips/" in request.path:
+        return (404, JSON, {}) if vendor.has_forgotten else (200, {"Content-Type": "video/mp4"}, bytes(1 << 20))
     if "/files/" in request.path:
         return 200, {"Content-Type": "video/mp4"}, bytes(3 << 20)
     return (
@@ -148,6 +152,17 @@ class Steps(TestCase):
             self.assertEqual(run_rig.counts(self.start('send(fal, b"{}")', TMPDIR=full)), (1, 0))
             self.assertEqual([path.name for path in full.iterdir()], ["filler"])
 
+    def test_a_download_is_copied_only_if_there_is_room(self):
+        program = """url, key = os.environ["OPENAI_BASE_URL"] + "/clips", "Bearer " + os.environ["OPENAI_API_KEY"]
+send(url, b"{}", Authorization=key)
+assert len(send(url + "/clip_1234/content", Authorization=key)) == 1 << 20"""
+        self.start("")
+        processes.wait(lambda: not site.keepers(), "the instance to stop")
+        with small_disk(site.state / "state/bodies"):
+            self.start(program)
+        for vendor.has_forgotten, status in (True, 1), (False, 0), (True, 0):
+            self.start(program, status)
+
     def test_with_no_space_for_a_result_or_a_body(self):
         wait = f"""send(fal, b"{{}}")
 import subprocess, time
@@ -170,7 +185,7 @@ if __name__ == "__main__":
         need(subprocess.run(["unshare", "-m", "true"], check=False).returncode == 0, "a mount namespace cannot be made")
         os.execvp("unshare", ["unshare", "-m", "env", "PAYONCE_MOUNTS=own", sys.executable, "-B", *sys.argv])
     vendor, mounts = Scripted(respond), []
-    vendor.gate, vendor.sizes = threading.Event(), []
+    vendor.gate, vendor.sizes, vendor.has_forgotten = threading.Event(), [], False
     with run_rig.Rig(vendor) as site:
         try:
             unittest.main(warnings="ignore")

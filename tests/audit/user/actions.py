@@ -14,7 +14,7 @@ from desk import KEY_VARIABLES, Shell
 from harness import bill
 from judge import MESSAGE
 from mocks import job_apis
-from mocks.failing_vendor import KEY, KEYS, OTHER_KEY, RESPONSES, ROTATED_KEY
+from mocks.failing_vendor import KEY, KEYS, OTHER_KEY, RESPONSES, ROTATED_KEY, SNAPSHOT
 from projects import FLOWS, SETTINGS, Album, Assistant, Client, Jobs, Sheet, Unnamed
 
 ACTIONS = {}
@@ -27,6 +27,7 @@ NAMED_ONLY = {
     "edit-document",
     "free-failure",
     "hopeless",
+    "retired-model",
     "searches",
     "retouch-and-move",
     "overbilled",
@@ -612,6 +613,20 @@ def hopeless(user):
         user.vendor.recover()
         user.repeat()
         assert user.is_done(), "the same command has not bought the refused rows"
+
+
+@action("batch")
+def retired_model(user):
+    """The vendor drops the model of a sheet that then grows, and the user fills in the advised command."""
+    with other_project(user, "retired") as side:
+        user.finish()
+        side.add_rows(12, side.label)
+        user.vendor.change(troubles={"submit": "no-model"})
+        line = next(line for line in user.repeat(until=to_the_end)["advice"] if "--model NAME" in line)
+        user.vendor.recover()
+        for _ in range(2):
+            user.type(line.replace("NAME", SNAPSHOT), is_pasted=True)
+        assert user.is_done(), "the new model has not bought the other rows"
 
 
 def paste_redo(user):

@@ -254,6 +254,8 @@ def has_worked(command):
     if command.verb == "batch":
         return bool(command.of("job"))
     if command.verb == "run":
+        if "no call arrived, so" in end["screen"]:
+            return not command.of("order")
         return bool(re.search(r"(?m)^payonce: run .*\d+ replayed", end["screen"]))
     return end["status"] == 0 or (command.verb in ("status", "doctor") and end["status"] == 1)
 

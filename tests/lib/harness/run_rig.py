@@ -27,6 +27,7 @@ echo $id
 while state=$(ask $REPLICATE_BASE_URL/v1/predictions/$id) && ! echo "$state" | grep -Eo 'tag[0-9]+ gen[0-9]+x'; do
     sleep 0.1
 done"""
+NO_CALL = ": no call arrived, so what the program has spent is unknown\n"
 SUMMARY = r"payonce: run .*: (\d+) replayed, \$[\d.]+ saved; (\d+) bought, \$[\d.]+ spent"
 
 
@@ -114,6 +115,8 @@ def finish(process, status=0):
 
 def counts(err):
     """Replayed and bought, by the last line."""
+    if err.endswith(NO_CALL):
+        return 0, 0
     match = re.match(SUMMARY, err.splitlines()[-1])
     assert match, err
     return tuple(map(int, match.groups()))

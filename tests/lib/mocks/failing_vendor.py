@@ -37,6 +37,8 @@ MOST_TOKENS = {"gpt-4o": 16384, "gemini-2.5-flash": 65536}
 # The vendor counts five input tokens, and one more for each FILLER, at these prices.
 FILLER = "rule "
 INPUT_PRICES = {"gpt-4o": 2.5e-6, "claude-sonnet-4-5": 3e-6, "gemini-2.5-flash": 0.3e-6}
+SNAPSHOT = "gpt-4o-2024-11-20"  # another model at the same prices
+PRICES[SNAPSHOT], INPUT_PRICES[SNAPSHOT] = PRICES["gpt-4o"], INPUT_PRICES["gpt-4o"]
 # A request with tools gets two searches, which have no discount.  Gemini 2.5 bills them as one.
 SEARCH_FEES = {"claude-sonnet-4-5": 0.02, "gemini-2.5-flash": 0.035}
 PAGE = "<!DOCTYPE html><html><body>Welcome to the guest network</body></html>"
@@ -144,6 +146,8 @@ class Requests(Handler):
             self.reply(200, PAGE, "text/html")
         elif response == "redirect":
             self.send(302, {"Location": f"http://{self.headers['Host']}/portal"}, b"")
+        elif response == "no-model":
+            self.reply(404, self.error(404, f"{MESSAGE}, and the model does not exist"))
         elif response == "no-quota":
             self.reply(429, self.error(429, f"{MESSAGE}, limit: 0, model: any"))
         else:

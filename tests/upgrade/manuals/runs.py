@@ -33,7 +33,7 @@ CHANGED = {
     "$0.005865  gpt-5.4-mini\n": "$0.005865  gpt-5.4-mini  Write a ...\n",
     # The advice has become a command to paste, above the summary.
     "payonce: run stories: 3 replayed, ...; 1 with an unknown outcome, see `payonce parked`": "    payonce run stories --retry-parked ...\n"
-    "payonce: run stories: 3 replayed, ...; 1 with an unknown outcome; 1 refused",
+    "payonce: run stories: 3 replayed, ...; 1 with an unknown outcome",
 }
 # The same for the tutorial of bb18dbcb.
 CHANGED_SINCE_0_5 = {

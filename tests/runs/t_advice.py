@@ -1,0 +1,223 @@
+"""A run's advice is short, comes while the program can be stopped, and says what it costs."""
+
+import json
+import os
+import re
+import subprocess
+import threading
+import time
+import unittest
+from typing import Any
+
+from harness import run_rig
+from harness.testcase import TestCase, need
+from mocks.server import Request, Scripted
+
+JSON, KEYS = {"Content-Type": "application/json"}, ["OPENAI_API_KEY"]
+MESSAGE = "The server had an error while processing your request. Sorry about that!"
+CONNECT = "export its key .* remove the vendor's address from its settings"
+HEAD = """
+import json, os, sys, urllib.request
+def send(url, body=None, key="own-key", **headers):
+    return urllib.request.urlopen(urllib.request.Request(url, body and json.dumps(body).encode(), {
+        "Authorization": "Bearer " + key, "Content-Type": "application/json"} | headers)).read().decode()
+def ask(text, **headers):
+    try: send(O + "/chat/completions", {"model": "gpt-4o-mini", "max_tokens": 1000, "messages": [text]}, KEY, **headers)
+    except OSError: pass
+O, KEY, P = map(os.environ.get, ["OPENAI_BASE_URL", "OPENAI_API_KEY", "PROTECTED"])
+"""
+SDK = """
+import openai
+for _ in range(3):
+    try: openai.chat.completions.create(model="gpt-4o-mini", messages=[{"role": "user", "content": "a"}]); break
+    except openai.APIError: pass
+"""
+JOB = "send(P + '/jobs', [1]); assert 'good' in send(P + '/jobs/job_1234/result')"
+
+
+class Vendor(Scripted):
+    """POSTs get the responses in `posts`, and then good ones.  Each GET gets `get`."""
+
+    def __init__(self) -> None:
+        super().__init__(None)
+        self.gate, self.sent = threading.Event(), 0
+        self.posts: list[tuple[int, Any]] = []
+        self.get: tuple[int, Any] = 200, {}
+
+    def respond(self, request: Request) -> tuple[int, dict[str, str], Any]:
+        status, body = self.get
+        if request.method == "POST":
+            self.sent += 1
+            good = {
+                "id": "job_1234",
+                "usage": {"prompt_tokens": 10, "completion_tokens": 10},
+                "choices": [{"finish_reason": "stop", "message": {"content": "good"}}],
+            }
+            status, body = self.posts.pop(0) if self.posts else (200, good)
+        return status, JSON, body
+
+
+def error(status: int) -> tuple[int, Any]:
+    return status, {"error": {"message": MESSAGE}}
+
+
+class Case(TestCase):
+    def start(self, program: str, *more: object, python: str = "python3") -> subprocess.Popen[str]:
+        (site.top / "program.py").write_text(HEAD + program)
+        return site.payonce("run", self.id(), "--real-money", *more, "--", python, "program.py", keys=KEYS)
+
+    def go(self, program: str, *more: object, status: int = 0, python: str = "python3") -> str:
+        return run_rig.finish(self.start(program, *more, python=python), status)[1]
+
+    def paste(self, command: str, sent: int) -> None:
+        """The second time sends nothing."""
+        before = vendor.sent + other.sent
+        for _ in range(2):
+            err = run_rig.finish(site.start("sh", "-c", command, keys=KEYS))[1]
+            self.assertEqual(vendor.sent + other.sent - before, sent, err)
+
+    def read_until(self, run: subprocess.Popen[str], pattern: str) -> str:
+        text = ""
+        while not re.search(pattern, text):
+            text += run.stderr.readline() or self.fail(text)
+        return text
+
+
+class Endings(Case):
+    def test_one_server_error(self) -> None:
+        vendor.posts = [error(500)]
+        closing = self.go(SDK, python=sdk_python).partition("every call is bought.\n")[2]
+        self.assertLessEqual(len(closing.split()), 80, closing)
+        self.assertEqual(closing.count(MESSAGE), 1)
+        self.assertNotRegex(closing, "--lookups|refused|no result")
+        report = self.go(SDK, "--json", python=sdk_python).splitlines()[-1]
+        self.assertEqual(json.loads(report)["refused"], 3)
+        self.paste(run_rig.advised(closing, "--retry-parked"), sent=1)
+        self.addCleanup((site.top / "payonce/rebuy").unlink)
+        self.paste(run_rig.advised(closing, "rebuy yes"), sent=0)
+
+    def test_requests_without_a_result(self) -> None:
+        vendor.posts = [error(429), error(429), error(400)]
+        self.assertRegex(self.go("for text in 'aabc': ask(text)"), "; 2 got no result\n$")
+        vendor.posts = [error(429)]
+        self.assertNotIn("no result", self.go("for text in 'aabc': ask(text)"))
+
+    def test_a_retry_is_no_call_but_a_sample_is(self) -> None:
+        err = self.go("for n in '0120': ask('a', **{'x-stainless-retry-count': n})", "--max-spend", "0.0001")
+        self.assertRegex(err, r"(?s)it refused 2 .*: 2 over the limit.*\$0.00 spent; 2 refused\n$")
+
+
+class Stuck(Case):
+    def fail_again(self, program: str) -> tuple[str, list[str]]:
+        """The closing lines, and their commands."""
+        err = self.go(program, "--protect", other.url, status=1)
+        return err, re.findall(r"(?m)^    \S*bin/payonce .*", err)
+
+    def assert_offers(self, program: str, pattern: str, redoes: list[bool]) -> list[str]:
+        err, commands = self.fail_again(program)
+        self.assertRegex(err, "(?s)" + pattern)
+        self.assertEqual(["--redo" in command for command in commands], redoes, err)
+        return commands
+
+    def test_a_slow_job(self) -> None:
+        other.get = 404, "Not Found"
+        self.fail_again(JOB)
+        (repeat,) = self.assert_offers(JOB, "not ready.*Only if it has expired, add --redo.*buys 1 call", [False])
+        other.get = 200, ["good"]
+        self.paste(repeat, sent=0)
+
+    def test_a_slow_job_that_is_polled_by_post(self) -> None:
+        program = JOB.replace("/result'", "/result', [1]")
+        other.posts = [(200, {"id": "job_1234"}), (404, {}), (404, {})]
+        self.assert_offers(program, "buys nothing twice", [False])
+        self.assert_offers(program, "not ready.*Only if it has expired", [False])
+
+    def test_other_responses_about_a_job(self) -> None:
+        other.get = 410, {}
+        self.fail_again(JOB)
+        for other.get, pattern, redoes in [
+            ((410, {}), "was deleted or has expired", [True]),
+            ((404, {"error": "expired"}), "was deleted or has expired", [True]),
+            ((200, {"status": "queued"}), "had not finished", [False]),
+            ((200, {"progress": 40}), "Only if the job has failed", [False]),
+            ((200, {"file": {"url": "https://files.example/a"}}), "its link has expired.*buys 1 call", [False, True]),
+            ((200, {"done": True, "error": {"message": "Too many faces"}}), "If it needs.*buys 1 call", [False, True]),
+        ]:
+            commands = self.assert_offers(JOB, pattern, redoes)
+        other.get = 200, ["good"]
+        self.paste(commands[1], sent=1)
+
+    def test_an_error_under_a_200(self) -> None:
+        program = "assert 'good' in send(P + '/speech', [1])"
+        other.posts = [(200, {"base_resp": {"status_code": 1008, "status_msg": "insufficient balance"}})]
+        self.assert_offers(program, "To continue", [False])
+        commands = self.assert_offers(program, r"If that response is an error.*buys 1 call \(/speech", [False, True])
+        self.paste(commands[1], sent=1)
+
+
+class Prices(Case):
+    PATHS = "for path in %r: send(f'{P}/{path}', [%d])\n"
+
+    def test_each_path_is_named_and_one_command_prices_all(self) -> None:
+        run = self.start(self.PATHS % ("abac", 1) + "sys.stdin.read()", "--protect", other.url, "--max-spend", 1)
+        self.assertEqual(re.findall(r"--price /(\w)=USD", self.read_until(run, "/c=USD")), list("abc"))
+        command = run_rig.advised(run_rig.finish(run)[1], "--price")
+        self.paste(command, sent=0)
+        (site.top / "program.py").write_text(HEAD + self.PATHS % ("abc" * 4, 2))
+        err = run_rig.finish(site.start("sh", "-c", command, keys=KEYS), 1)[1]
+        self.assertRegex(err, r"10 bought, \$1.00 spent.*; 1 refused\n$")
+
+    def test_paths_with_ids(self) -> None:
+        paths = [f"voices/{n}" for n in range(17)] + ["it's/a=b"]
+        err = self.go(self.PATHS % (paths, 1), "--protect", other.url)
+        self.assertEqual((err.count("warning"), err.count("bin/payonce")), (1, 0))
+        err = self.go(self.PATHS % (paths, 2), "--protect", other.url, "--max-spend", 1)
+        command = run_rig.advised(err, "--price /voices=")
+        self.assertEqual((err.count("warning"), command.count("--price")), (5, 2))
+        self.paste(command, sent=0)
+
+    def test_refused_paths(self) -> None:
+        program = "for path in 'ab':\n  try: send(f'{O}/{path}', [1], KEY)\n  except OSError: pass"
+        self.paste(run_rig.advised(self.go(program, "--max-spend", 1), "--price"), sent=2)
+
+
+class Silence(Case):
+    def test_a_program_that_is_not_connected(self) -> None:
+        """The others begin first, so their ten seconds have passed when it is warned."""
+        call = 'curl -s $OPENAI_BASE_URL/things -H "Authorization: Bearer $OPENAI_API_KEY"'
+        runs = []
+        for n, (script, more) in enumerate([("python3 -c 0", []), (call, []), (":", ["--json"]), (":", [])]):
+            runs.append(site.run(f"silent{n}", "sh", "-c", f"{script}; echo; cat", more=more, keys=KEYS))
+            runs[-1].stdout.readline()
+        self.read_until(runs[-1], f"arrived yet.*\n.*{CONNECT}")
+        for run in runs:
+            err = run_rig.finish(run)[1]
+            self.assertNotIn("arrived yet", err)
+        self.assertRegex(err, CONNECT)
+        self.assertTrue(err.endswith(run_rig.NO_CALL), err)
+
+    def test_a_question_without_a_reply(self) -> None:
+        def is_asked(typed: str) -> bool:
+            command = "bin/payonce run unanswered --real-money -- true"
+            run = site.start("script", "-qec", command, "/dev/null", keys=KEYS, SHELL="/bin/sh", TZ=noon)
+            run.stdin.write(typed)
+            run.stdin.flush()
+            screen = run.stdout.read()
+            run_rig.finish(run)
+            self.assertIn("retries fail; `payonce rebuy`", screen)
+            return "[y/n]" in screen
+
+        noon = f"XST{time.gmtime().tm_hour - 12}"
+        self.assertEqual([is_asked(""), is_asked("")], [True, False])
+        (site.top / "payonce/rebuy-unanswered").write_text("2026-01-01\n")
+        self.assertTrue(is_asked("\n"))
+
+
+if __name__ == "__main__":
+    need(sdk_python := os.environ.get("PAYONCE_SDK_PYTHON", ""), "PAYONCE_SDK_PYTHON is not set")
+    vendor, other = Vendor(), Vendor()
+    with run_rig.Rig(vendor) as site:
+        site.environment["PROTECTED"] = other.url
+        # It saves each start that of an instance.
+        site.run("holder", "sh", "-c", "echo; cat", keys=KEYS).stdout.readline()
+        unittest.main(warnings="ignore")
