@@ -141,6 +141,8 @@ extern const char	sql_batch_at_limit[];
 extern const char	sql_batch_earlier[];
 extern const char	sql_batch_obstacle[];
 extern const char	sql_batch_stop_reasons[];
+extern const char	sql_batch_models[];
+extern const char	sql_batch_replaced[];
 extern const char	sql_run_models[];
 extern const char	sql_batch_page[];
 extern const char	sql_batch_poll[];

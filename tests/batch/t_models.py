@@ -109,6 +109,8 @@ class Models(TestCase):
     def test_kept_is_a_count(self):
         self.batch("gpt-image-1-mini", "kept", "abc", "--limit", "2")
         self.assertRegex(self.batch(FLARE, "kept", "abc", "--dry-run"), r"(?s)sends +row 3\n.*kept +2 rows from")
+        self.assertNotIn("other models", self.batch("gpt-image-1-mini", "kept", "abc", "--dry-run"))
+        self.assertIn("up to 2 finished rows of other models", self.batch("gpt-image-1", "kept", "abc", "--dry-run"))
         self.assertRegex(self.batch(FLARE, "kept", "abc", "--dry-run", "--set", "quality=low"), "kept +0 rows from")
 
     def test_a_moderated_row_is_explained_once(self):

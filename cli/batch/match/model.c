@@ -21,8 +21,6 @@
 #include "provider/price/retirement.h"
 #include "sql/queries.h"
 
-extern const char	sql_batch_models[];
-
 /* $3 is the first row, which stands for all. */
 static const char	first_sql[] =
     "SELECT k.provider, m.model, r.input ? k.input_model AS is_in_row, "
@@ -159,6 +157,19 @@ find_end(const struct batch *b, const PGresult *res, struct retirement *ret)
 	conf_free(&shipped);
 }
 
+/* A successor inherits only the rows of the model that has ended. */
+static void
+warn_of_others(const struct batch *b, const char *ended, const char *successor,
+    FILE *out)
+{
+	const long long	 rows = db_count(b->cli, sql_batch_replaced, 3,
+			    (const char *[]){ b->job.id, ended, successor });
+
+	if (rows > 0)
+		(void)fprintf(out, "  But that buys up to %lld finished row%s "
+		    "of other models again.\n", rows, rows == 1 ? "" : "s");
+}
+
 /* The provider is named, since the successor's name might select another. */
 static void
 offer_successor(const struct batch *b, const char *successor, FILE *out)
@@ -193,6 +204,8 @@ report_end(const struct batch *b, const PGresult *first, FILE *out)
 	term_wrap(b->cli, out, "model   ", "        ", text);
 	if (may_change && strcmp(began, r.day) < 0)
 		offer_successor(b, r.successor, out);
+	if (may_change)
+		warn_of_others(b, db_text(first, 0, "model"), r.successor, out);
 }
 
 static int
@@ -295,6 +308,8 @@ model_advise(struct batch *b)
 		(void)fflush(stdout);
 		cli_fail(b->cli, NULL, "%s", text);
 		offer_successor(b, r.successor, stderr);
+		warn_of_others(b, db_text(res, 0, "model"), r.successor,
+		    stderr);
 	}
 	PQclear(res);
 }
