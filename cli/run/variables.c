@@ -109,8 +109,8 @@ say_opening(const struct attempt *a, const bool *is_replaced)
 	if (a->own != NULL)
 		say_keys(a, is_replaced);
 	if (run_options_lack_rebuy(a) && !a->choices.remembered.is_known)
-		(void)fputs("payonce: after a server error, the program's "
-		    "retries fail; `payonce rebuy` changes that.\n", stderr);
+		(void)fputs("payonce: retries after a server error will "
+		    "fail; `payonce rebuy` changes that.\n", stderr);
 	if (a->is_new)
 		(void)fprintf(stderr, "payonce: the name %s is new, so every "
 		    "call is bought.\n", a->name);

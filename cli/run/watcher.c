@@ -71,6 +71,18 @@ say_waiting(struct attempt *a)
 	return true;
 }
 
+/* The first error may be that of a call which is about to be parked. */
+static void
+say_errors(const struct attempt *a, bool *had_errors, uint64_t *told)
+{
+	const struct jtext	 errors = report_member(a, "errors");
+
+	if (*had_errors || a->cli->is_json)
+		errors_announce(a->cli, stderr, "payonce: still trying; ",
+		    errors, told);
+	*had_errors = !jtext_is_empty(errors);
+}
+
 /*
  * A refusal may predate the command.  One that outlasts the longest interval
  * between two polls of its kind has been repeated, provided that the run has
@@ -104,7 +116,7 @@ watch(struct attempt *a, int fd, pid_t run)
 	struct mono	 refused_at = mono_now();
 	bool		 may_end = a->own != NULL;
 	struct mono	 silent_at = mono_add_ms(mono_now(), SILENT_MS);
-	bool		 has_checked_silence = false;
+	bool		 has_checked_silence = false, had_errors = false;
 	static char	 line[BUFSIZ];
 
 	/* The watcher is killed at any moment, and must leave whole lines. */
@@ -132,8 +144,7 @@ watch(struct attempt *a, int fd, pid_t run)
 		has_named_option = has_named_option || a->cli->is_json ||
 		    notes_print_signed(a, false);
 		has_named_fee = has_named_fee || notes_print_fees(a);
-		errors_announce(a->cli, stderr, "payonce: still trying; ",
-		    report_member(a, "errors"), &told);
+		say_errors(a, &had_errors, &told);
 		/* A private instance has no operator who would mend the key. */
 		if (may_end && stays_refused(a, &refused_at) &&
 		    getppid() == run)

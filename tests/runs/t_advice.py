@@ -87,6 +87,8 @@ class Endings(Case):
     def test_one_server_error(self) -> None:
         vendor.posts = [error(500)]
         closing = self.go(SDK, python=sdk_python).partition("every call is bought.\n")[2]
+        # On a slow machine, the error is also reported before the program ends.
+        closing = re.sub("payonce: still trying.*\n", "", closing)
         self.assertLessEqual(len(closing.split()), 80, closing)
         self.assertEqual(closing.count(MESSAGE), 1)
         self.assertNotRegex(closing, "--lookups|refused|no result")
@@ -204,7 +206,7 @@ class Silence(Case):
             run.stdin.flush()
             screen = run.stdout.read()
             run_rig.finish(run)
-            self.assertIn("retries fail; `payonce rebuy`", screen)
+            self.assertIn("will fail; `payonce rebuy`", screen)
             return "[y/n]" in screen
 
         noon = f"XST{time.gmtime().tm_hour - 12}"

@@ -404,7 +404,7 @@ class NotInTheWay(Base):
             run.stdout.readline()
             processes.wait(lambda run=run: len(processes.children(run.pid)) == 2, "the watcher")
             run.send_signal(number)
-            next(line for line in run.stderr if re.search("was killed|replayed", line))
+            next(line for line in run.stderr if re.search("was killed|no call arrived, so", line))
             self.assertEqual((run.communicate("\n")[0], self.charges), ("424\n", []))
 
     def test_a_variable_can_be_kept(self):

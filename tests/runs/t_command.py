@@ -61,7 +61,7 @@ class Command(TestCase):
         out, err = run_rig.finish(site.run("killed", *ask("tag2", "tag2 held", "tag2"), keys=ONLY))
         self.assertEqual(re.findall(r"tag2 \w+", out), vendor.charges["tag2"])
         self.assertEqual(
-            err.splitlines()[1:], ["payonce: run killed: 2 replayed, $0.0015 saved; 1 bought, $0.00075 spent"]
+            err.splitlines()[2:], ["payonce: run killed: 2 replayed, $0.0015 saved; 1 bought, $0.00075 spent"]
         )
 
     def test_a_run_brings_its_vendors_to_a_running_instance(self):

@@ -13,7 +13,7 @@ from harness.testcase import TestCase
 
 KEYS = ["OPENAI_API_KEY"]
 QUESTION = "again automatically"
-UNDECIDED = "the program's retries fail; `payonce rebuy`"
+UNDECIDED = "retries after a server error will fail; `payonce rebuy`"
 tags = (f"tag{n}" for n in itertools.count(1))
 
 

@@ -119,4 +119,6 @@ def finish(process, status=0):
 
 def counts(out):
     """Replayed and bought."""
+    if ": no call arrived, so " in out:
+        return 0, 0
     return tuple(map(int, re.search(r"(\d+) replayed.*; (\d+) bought", out).groups()))
