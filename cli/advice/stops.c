@@ -35,12 +35,22 @@ is_error_response(const char *reason)
 	    strcmp(reason, "refused_for_now") == 0;
 }
 
+static void
+say_risk(const struct stops *s, struct jtext stop)
+{
+	if (json_count(jtext_child(stop, "tasks")) > 1)
+		say(s, "They may have been billed.");
+	else
+		(void)fprintf(s->out, "  Task %lld may have been billed.\n",
+		    (long long)json_count(jtext_child(stop, "task")));
+}
+
 /*
  * `show` has the steps for a result that only the provider's dashboard has.
  * That is unlikely after its own error 500, the most common of these endings.
  */
 static void
-explain_parked(struct stops *s, int64_t task, const char *cause,
+explain_parked(struct stops *s, struct jtext stop, const char *cause,
     const char *reason)
 {
 	const bool	 is_500 = strcmp(reason, "http_500") == 0;
@@ -48,7 +58,7 @@ explain_parked(struct stops *s, int64_t task, const char *cause,
 
 	s->has_parked = true;
 	if (is_500 && (is_lost || strcmp(cause, "lookup") == 0)) {
-		say(s, "It may have been billed.");
+		say_risk(s, stop);
 		return;
 	}
 	if (is_500 && cause_is_lagging(cause)) {
@@ -58,9 +68,9 @@ explain_parked(struct stops *s, int64_t task, const char *cause,
 	if (!is_lost)
 		say(s, cause_find(cause)->explanation);
 	else if (is_error_response(reason))
-		say(s, "It may have been billed.");
+		say_risk(s, stop);
 	if (s->shown_task == 0)
-		s->shown_task = task;
+		s->shown_task = json_count(jtext_child(stop, "task"));
 }
 
 static void
@@ -68,7 +78,6 @@ explain(struct stops *s, struct jtext stop)
 {
 	const int64_t	 n = json_count(jtext_child(stop, "tasks"));
 	const int64_t	 carriers = json_count(jtext_child(stop, "carriers"));
-	const int64_t	 task = json_count(jtext_child(stop, "task"));
 	char		 cause[WORD_MAX] = "", status[WORD_MAX] = "";
 	char		 reason[WORD_MAX] = "", *detail = NULL;
 
@@ -90,7 +99,7 @@ explain(struct stops *s, struct jtext stop)
 	mem_free(detail);
 	s->steps |= cause_find(cause)->steps;
 	if (strcmp(status, "OUTCOME_UNKNOWN") == 0)
-		explain_parked(s, task, cause, reason);
+		explain_parked(s, stop, cause, reason);
 	else
 		say(s, cause_find(cause)->explanation);
 }

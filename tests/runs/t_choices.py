@@ -113,7 +113,7 @@ class LostCalls(Base):
 
     def test_a_call_that_an_operator_requeued_counts_as_bought_once(self):
         self.errors.append((500, "server_error"))
-        task = re.search(r" show (\d+)", self.ask(self.tag)[1])[1]
+        task = re.search(r"Task (\d+) may have been billed", self.ask(self.tag)[1])[1]
         run_rig.finish(site.payonce("resolve", task, "requeue", "--actor", "me", "--note", "again"))
         self.assertEqual(run_rig.counts(self.ask(self.tag)[1]), (0, 1))
         self.assertEqual(run_rig.counts(self.ask(self.tag)[1]), (1, 0))
@@ -200,7 +200,7 @@ class BadAnswers(Base):
     def test_redo_takes_only_an_ended_task_of_this_run(self):
         self.assertIn("no response", self.ask(self.tag, more=["--redo", "last"], status=1)[1])
         self.errors.append((500, "server_error"))
-        task = re.search(r" show (\d+)", self.ask(self.tag)[1])[1]
+        task = re.search(r"Task (\d+) may have been billed", self.ask(self.tag)[1])[1]
         self.assertIn("--retry-parked", self.ask(self.tag, more=["--redo", task], status=1)[1])
         self.tag = next(tags)
         self.assertIn("has no task", self.ask(self.tag, more=["--redo", task], status=1)[1])

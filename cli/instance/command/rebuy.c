@@ -157,14 +157,15 @@ read_reply(void)
 {
 	struct pollfd	 in = { .fd = STDIN_FILENO, .events = POLLIN };
 	const int	 ready = poll(&in, 1, REPLY_MS);
-	char		 line[256] = "", word[8], rest;
+	char		 line[256] = "", *word, *rest;
 
 	if (ready != 1 || read(in.fd, line, sizeof(line) - 1) <= 0) {
 		(void)tcflush(in.fd, TCIFLUSH);
 		(void)fputc('\n', stderr);
 		return ready == 0 ? REPLY_SILENCE : REPLY_OTHER;
 	}
-	if (sscanf(line, "%7s %c", word, &rest) != 1)
+	word = strtok_r(line, " \t\r\n", &rest);
+	if (word == NULL || strtok_r(NULL, " \t\r\n", &rest) != NULL)
 		return REPLY_OTHER;
 	if (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0)
 		return REPLY_YES;
