@@ -20,6 +20,8 @@ CI_TESTS += tests/runs/t_steps.py
 FULL_TESTS += tests/runs/t_long_recording.py
 CI_TESTS += tests/runs/t_further_short.sh
 FULL_TESTS += tests/runs/t_further.py
+CI_TESTS += tests/runs/t_advice_short.sh
+FULL_TESTS += tests/runs/t_advice.py
 CI_TESTS += tests/runs/t_recalled.py
 FULL_TESTS += tests/runs/t_queued.py tests/runs/t_unchanged.py
 
@@ -35,6 +37,8 @@ EXTRA_DIST += \
 	tests/runs/programs.mjs \
 	tests/runs/programs.py \
 	tests/runs/published \
+	tests/runs/t_advice.py \
+	tests/runs/t_advice_short.sh \
 	tests/runs/t_again.py \
 	tests/runs/t_amounts.py \
 	tests/runs/t_background.py \

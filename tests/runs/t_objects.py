@@ -127,7 +127,9 @@ class Jobs(Base):
     def assert_free_failure(self, text, more):
         for _ in range(2):
             err = self.script(text, more=more)[1]
-            self.assertRegex(err, r"(?s)failed at the provider, at no cost.*\$0.00 saved.*\$0.00 spent; 1 got no result\n$")
+            self.assertRegex(
+                err, r"(?s)failed at the provider, at no cost.*\$0.00 saved.*\$0.00 spent; 1 got no result\n$"
+            )
             self.assertEqual(len(self.charges), 1)
         self.assert_goes_on(err, "--redo", 1)
 
