@@ -108,6 +108,7 @@ CREATE OR REPLACE FUNCTION payonce.api_need_orders(c payonce.api_client,
     p_tasks bigint[]) RETURNS void
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 BEGIN
 	PERFORM payonce.api_need_kind(c, t.kind), payonce.api_need_model(t.kind,
@@ -217,6 +218,7 @@ CREATE OR REPLACE FUNCTION payonce.api_job_json(c payonce.api_client,
     p_id bigint) RETURNS jsonb
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 DECLARE
 	v_tasks	bigint[] := payonce.api_job_tasks(c, p_id);
@@ -226,8 +228,7 @@ BEGIN
 	    'status', coalesce(payonce.combined_status(array_agg(t.status)), 'SUCCEEDED'),
 	    'tasks', coalesce(jsonb_agg(payonce.api_task_json(c, t.id, false)
 		ORDER BY t.id), '[]'))
-	  FROM payonce.generation_task t
-	 WHERE t.id = ANY (v_tasks));
+	  FROM payonce.statuses_of(v_tasks) t);
 END $$;
 
 -- An application may give its own tasks any job_id, so ownership is checked.
@@ -235,6 +236,8 @@ CREATE OR REPLACE FUNCTION payonce.api_job_tasks(c payonce.api_client,
     p_id bigint) RETURNS bigint[]
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
 BEGIN
 	RETURN ARRAY(SELECT j.task_id FROM payonce.job_task j
@@ -305,11 +308,14 @@ CREATE OR REPLACE FUNCTION payonce.api_list(c payonce.api_client,
     p_query json) RETURNS jsonb
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_bitmapscan = off
 AS $$
 DECLARE
 	v_limit		int := coalesce((p_query->>'limit')::int, 50);
 	v_before	bigint := (p_query->>'before')::bigint;
 	v_job		bigint := (p_query->>'job_id')::bigint;
+	v_kind		text := p_query->>'kind';
 	v_status	payonce.task_status :=
 			    upper(p_query->>'status')::payonce.task_status;
 	v_ids		bigint[];
@@ -321,20 +327,28 @@ BEGIN
 		RAISE 'limit must be between 1 and 200'
 		    USING ERRCODE = 'invalid_parameter_value';
 	END IF;
-	v_ids := ARRAY(SELECT t.id FROM payonce.api_task a
-	    JOIN payonce.generation_task t ON t.id = a.task_id
-	   WHERE a.client = c.name
-	     AND a.task_id < coalesce(v_before, 9223372036854775807)
-	     AND (v_status IS NULL OR t.status = v_status)
-	     AND (v_job IS NULL OR t.job_id = v_job)
-	     AND t.kind = coalesce(p_query->>'kind', t.kind)
-	   ORDER BY a.task_id DESC LIMIT v_limit + 1);
+	v_before := coalesce(v_before, 9223372036854775807);
+	-- Each subquery looks up one row, whatever the planner expects.
+	IF v_job IS NULL THEN
+		v_ids := ARRAY(SELECT a.task_id FROM payonce.api_task a
+		    WHERE a.client BETWEEN c.name AND c.name
+		      AND (a.client, a.task_id) < (c.name, v_before)
+		      AND (SELECT t.status = v_status AND t.kind = v_kind
+			FROM payonce.generation_task t WHERE t.id = a.task_id) IS NOT FALSE
+		    ORDER BY a.client DESC, a.task_id DESC LIMIT v_limit + 1);
+	ELSE
+		v_ids := ARRAY(SELECT t.id FROM payonce.generation_task t
+		    WHERE t.job_id = v_job
+		      AND (t.id < v_before AND t.status = v_status AND t.kind = v_kind) IS NOT FALSE
+		      AND c.name = (SELECT a.client FROM payonce.api_task a WHERE a.task_id = t.id)
+		    ORDER BY -t.id LIMIT v_limit + 1);
+	END IF;
 	RETURN jsonb_build_object('tasks', ARRAY(SELECT payonce.api_task_json(c,
 		i, false) FROM unnest(v_ids[:v_limit]) i),
 	    'next', CASE WHEN cardinality(v_ids) > v_limit THEN concat(c.base,
 		'/tasks?limit=', v_limit, '&before=', v_ids[v_limit],
 		'&status=' || v_status, '&job_id=' || v_job,
-		'&kind=' || (p_query->>'kind')) END);
+		'&kind=' || v_kind) END);
 END $$;
 
 -- Runs the operation with that operationId.  p_body is the request's body, or

@@ -135,6 +135,7 @@ CREATE OR REPLACE FUNCTION payonce.add_task(kind text, input jsonb, model text,
 RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET enable_seqscan = off
 AS $$
 #variable_conflict use_column
 DECLARE
@@ -161,14 +162,9 @@ BEGIN
 		  FROM unnest(add_task.after) AS a(id);
 		SELECT min(t.id) FILTER (WHERE t.status IN ('FAILED',
 			'CANCELED')),
-		    count(*) FILTER (WHERE t.status <> 'SUCCEEDED')
-		  INTO v_ended, v_open
-		  FROM payonce.generation_task t
-		 WHERE t.id = ANY (v_parents);
-		SELECT string_agg(coalesce(u.id::text, 'NULL'), ', ')
-		  INTO v_missing FROM unnest(v_parents) AS u(id)
-		 WHERE NOT EXISTS (SELECT 1 FROM payonce.generation_task t
-			WHERE t.id = u.id);
+		    count(*) FILTER (WHERE t.status <> 'SUCCEEDED'),
+		    string_agg(coalesce(t.id::text, 'NULL'), ', ') FILTER (WHERE t.status IS NULL)
+		  INTO v_ended, v_open, v_missing FROM payonce.statuses_of(v_parents) t;
 		IF v_missing IS NOT NULL THEN
 			RAISE EXCEPTION 'payonce: after names tasks that do '
 			    'not exist: %', v_missing
@@ -285,6 +281,7 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.cancel(id bigint) RETURNS text
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 #variable_conflict use_column
 DECLARE

@@ -625,6 +625,7 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.lock_job(p_key text) RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 DECLARE
 	v_job	bigint;
@@ -655,6 +656,7 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.withdraw(p_ids bigint[]) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 DECLARE
 	v_id	bigint;
@@ -703,6 +705,8 @@ CREATE OR REPLACE FUNCTION payonce.enqueue_job_json(job json,
     dedupe_key text DEFAULT NULL, customer text DEFAULT NULL) RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
 DECLARE
 	v_job	bigint;

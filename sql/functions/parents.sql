@@ -59,6 +59,20 @@ BEGIN
 	    THEN p_host ELSE '' END;
 END $$;
 
+-- The statuses of these tasks, NULL for a missing one.  With "id = ANY", a plan for a small
+-- table may read all of task_found.  The planner inlines this function and the next.
+CREATE OR REPLACE FUNCTION payonce.statuses_of(p_ids bigint[])
+RETURNS TABLE (id bigint, status payonce.task_status) LANGUAGE sql STABLE AS $$
+	SELECT a.id, (SELECT t.status FROM payonce.generation_task t WHERE t.id = a.id)
+	  FROM unnest(p_ids) a(id) OFFSET 0
+$$;
+
+CREATE OR REPLACE FUNCTION payonce.parents_of(p_child bigint)
+RETURNS TABLE (id bigint, status payonce.task_status) LANGUAGE sql STABLE AS $$
+	SELECT d.parent, (SELECT p.status FROM payonce.generation_task p WHERE p.id = d.parent)
+	  FROM payonce.task_dep d WHERE d.child = p_child OFFSET 0
+$$;
+
 -- settle() lets go what waited for these parents: a child whose parents have
 -- all SUCCEEDED becomes PENDING; every descendant of a FAILED or CANCELED one
 -- is CANCELED.  It reads only rows, so a repeat does no harm.  The waiting
@@ -83,27 +97,25 @@ DECLARE
 	v_all		bigint[];
 	v_locked	int;
 BEGIN
+	-- Tasks are looked up by id.  In a plan for a small table, a join or a bare
+	-- condition on the status may read all of them.
 	WITH RECURSIVE down AS (
-		SELECT d.child
-		  FROM payonce.generation_task p
-		  JOIN payonce.task_dep d ON d.parent = p.id
-		 WHERE p.id = ANY (p_parents)
-		   AND p.status IN ('FAILED', 'CANCELED')
+		SELECT d.child FROM payonce.task_dep d
+		 WHERE d.parent = ANY (p_parents)
+		   AND (SELECT p.status IN ('FAILED', 'CANCELED')
+			FROM payonce.generation_task p WHERE p.id = d.parent)
 		UNION
-		SELECT d.child
+		SELECT unnest(ARRAY(SELECT d.child FROM payonce.task_dep d
+			WHERE d.parent = down.child))
 		  FROM down
-		  JOIN payonce.generation_task t ON t.id = down.child
-		   AND t.status = 'WAITING'
-		  JOIN payonce.task_dep d ON d.parent = t.id)
+		 WHERE (SELECT t.status = 'WAITING'
+			FROM payonce.generation_task t WHERE t.id = down.child))
 	SELECT array_agg(down.child) INTO v_doomed FROM down;
 
-	SELECT array_agg(s.id ORDER BY s.id) INTO v_all FROM (
-		SELECT t.id FROM payonce.generation_task t
-		 WHERE t.status = 'WAITING' AND t.id IN (
-			SELECT unnest(v_doomed)
-			UNION SELECT unnest(p_kids)
-			UNION SELECT d.child FROM payonce.task_dep d
-			 WHERE d.parent = ANY (p_parents))) s;
+	v_all := v_doomed || p_kids || ARRAY(
+	    SELECT d.child FROM payonce.task_dep d WHERE d.parent = ANY (p_parents));
+	SELECT array_agg(DISTINCT t.id ORDER BY t.id) INTO v_all
+	  FROM payonce.statuses_of(v_all) t WHERE t.status = 'WAITING';
 	IF v_all IS NULL THEN
 		RETURN true;
 	END IF;
@@ -111,7 +123,7 @@ BEGIN
 	IF p_wait THEN
 		BEGIN
 			PERFORM 1 FROM payonce.generation_task t
-			  WHERE t.id = ANY (v_all) AND t.status = 'WAITING'
+			  WHERE t.id = ANY (v_all) AND (t.status = 'WAITING') IS TRUE
 			  ORDER BY t.id FOR NO KEY UPDATE;
 		EXCEPTION WHEN lock_not_available THEN
 			RETURN false;
@@ -119,7 +131,7 @@ BEGIN
 	ELSE
 		SELECT count(*) INTO v_locked FROM (
 			SELECT 1 FROM payonce.generation_task t
-			 WHERE t.id = ANY (v_all) AND t.status = 'WAITING'
+			 WHERE t.id = ANY (v_all) AND (t.status = 'WAITING') IS TRUE
 			 ORDER BY t.id FOR NO KEY UPDATE SKIP LOCKED) s;
 		IF v_locked <> cardinality(v_all) THEN
 			RETURN false;
@@ -133,16 +145,13 @@ BEGIN
 				    'for, ended as %s', p.id,
 				    CASE WHEN p.status = 'FAILED' THEN 'FAILED'
 				    ELSE 'CANCELED' END)
-				   FROM payonce.task_dep d
-				   JOIN payonce.generation_task p
-				     ON p.id = d.parent
-				  WHERE d.child = t.id
-				    AND (p.status IN ('FAILED', 'CANCELED')
+				   FROM payonce.parents_of(t.id) p
+				  WHERE (p.status IN ('FAILED', 'CANCELED')
 				     OR p.id = ANY (v_doomed))
 				  ORDER BY p.id LIMIT 1),
 		       finished_at = clock_timestamp(),
 		       updated_at = clock_timestamp()
-		 WHERE t.id = ANY (v_doomed) AND t.status = 'WAITING'
+		 WHERE t.id = ANY (v_doomed) AND (t.status = 'WAITING') IS TRUE
 		RETURNING t.id, t.attempt, t.reason, t.detail)
 	INSERT INTO payonce.task_event (task_id, attempt, from_status,
 	    to_status, reason, detail, host)
@@ -158,11 +167,9 @@ BEGIN
 			payonce.files_sent(t.step, t.input)),
 		       due = t.run_at <= clock_timestamp(),
 		       updated_at = clock_timestamp()
-		 WHERE t.id = ANY (v_all) AND t.status = 'WAITING'
+		 WHERE t.id = ANY (v_all) AND (t.status = 'WAITING') IS TRUE
 		   AND NOT EXISTS (
-			SELECT 1 FROM payonce.task_dep d
-			  JOIN payonce.generation_task p ON p.id = d.parent
-			 WHERE d.child = t.id AND p.status <> 'SUCCEEDED')
+			SELECT 1 FROM payonce.parents_of(t.id) p WHERE p.status <> 'SUCCEEDED')
 		RETURNING t.id, t.attempt)
 	INSERT INTO payonce.task_event (task_id, attempt, from_status,
 	    to_status, reason, host)
@@ -195,9 +202,7 @@ BEGIN
 		SELECT c.id FROM unnest(v_new || v_old) AS c(id)
 		 WHERE (SELECT bool_and(p.status = 'SUCCEEDED')
 			    OR bool_or(p.status IN ('FAILED', 'CANCELED'))
-			  FROM payonce.task_dep d
-			  JOIN payonce.generation_task p ON p.id = d.parent
-			 WHERE d.child = c.id)
+			  FROM payonce.parents_of(c.id) p)
 	LOOP
 		PERFORM payonce.settle(p_host, ARRAY(
 			SELECT d.parent FROM payonce.task_dep d

@@ -21,6 +21,8 @@ CREATE OR REPLACE FUNCTION payonce.retry_refusal(t payonce.generation_task,
     p_parents bigint[]) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
 BEGIN
 	RETURN CASE
@@ -48,8 +50,8 @@ BEGIN
 	    WHEN (payonce.retry_model(t)).refusal IS NOT NULL THEN
 		(payonce.retry_model(t)).refusal
 	    ELSE (SELECT format('it depends on task %s; retry that one', p.id)
-		FROM payonce.generation_task p WHERE p.id = ANY (p_parents)
-		AND p.status IN ('FAILED', 'CANCELED') ORDER BY p.id LIMIT 1)
+		FROM payonce.statuses_of(p_parents) p
+		WHERE p.status IN ('FAILED', 'CANCELED') ORDER BY p.id LIMIT 1)
 	    END;
 END $$;
 

@@ -22,7 +22,7 @@ CI_TESTS += tests/gateway/t_providers.py tests/gateway/t_vendors.py
 FULL_TESTS += tests/gateway/t_recorded.py
 CI_TESTS += tests/gateway/t_sdks.py
 TESTS += tests/gateway/t_choice.py tests/gateway/t_reads.py
-CI_TESTS += tests/gateway/t_timers.sh
+CI_TESTS += tests/gateway/t_statements.py tests/gateway/t_timers.sh
 FULL_TESTS += tests/gateway/t_resuming.py
 gateway_clients = \
 	tests/gateway/clients/accounts.mjs \
@@ -84,6 +84,7 @@ EXTRA_DIST += \
 	tests/gateway/t_sanitizer_reports.py \
 	tests/gateway/t_sdks.py \
 	tests/gateway/t_spares.py \
+	tests/gateway/t_statements.py \
 	tests/gateway/t_stopping.py \
 	tests/gateway/t_timers.sh \
 	tests/gateway/t_trouble.py \

@@ -79,6 +79,7 @@ EXTRA_DIST += \
 	tests/lib/harness/home.py \
 	tests/lib/harness/installation.py \
 	tests/lib/harness/money.py \
+	tests/lib/harness/plans.py \
 	tests/lib/harness/postgres.py \
 	tests/lib/harness/preload_rig.py \
 	tests/lib/harness/processes.py \

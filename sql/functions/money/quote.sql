@@ -67,23 +67,28 @@ CREATE OR REPLACE FUNCTION payonce.quote_sample(p_kind text, p_model text, p_job
 RETURNS bigint[]
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
-    SET plan_cache_mode = force_custom_plan
+    SET plan_cache_mode = force_custom_plan SET enable_seqscan = off SET enable_bitmapscan = off
 AS $$
+DECLARE
+	v_ids	bigint[] := ARRAY(SELECT t.id FROM payonce.generation_task t
+		    WHERE t.job_id = p_job LIMIT 200);
 BEGIN
-	RETURN (WITH latest AS (
-		(SELECT t.id FROM payonce.generation_task t
-		  WHERE t.kind = p_kind AND t.status = 'SUCCEEDED' AND t.job_id = p_job
-		  ORDER BY t.id DESC LIMIT 200)
-		UNION
-		(SELECT t.id FROM payonce.generation_task t
-		  WHERE t.kind = p_kind AND t.status = 'SUCCEEDED'
-		  ORDER BY t.id DESC LIMIT 200))
-	    SELECT (array_agg(t.id ORDER BY t.id DESC))[:20]
+	-- For a small job, this might search all results of the kind.
+	IF cardinality(v_ids) = 200 THEN
+		v_ids := ARRAY(SELECT t.id FROM payonce.generation_task t
+		    WHERE t.kind = p_kind AND t.status = 'SUCCEEDED' AND t.job_id = p_job
+		    ORDER BY t.id DESC LIMIT 200);
+	END IF;
+	-- Only task_found has this order.
+	v_ids := v_ids || ARRAY(SELECT t.id FROM payonce.generation_task t
+	    WHERE t.kind = ANY (ARRAY[p_kind]) AND t.status = 'SUCCEEDED'
+	    ORDER BY t.kind DESC, t.status DESC, t.id DESC LIMIT 200);
+	RETURN (SELECT (array_agg(t.id ORDER BY t.id DESC))[:20]
 	      FROM payonce.generation_task t,
 		   LATERAL (SELECT CASE WHEN (t.job_id = p_job) IS NOT TRUE THEN 3
 			WHEN (SELECT b.line IS NULL FROM payonce.batch_task b
 			    WHERE b.task_id = t.id) THEN 2 ELSE 1 END OFFSET 0) r(rank)
-	     WHERE t.id = ANY (ARRAY(TABLE latest))
+	     WHERE t.id = ANY (v_ids) AND (t.kind = p_kind AND t.status = 'SUCCEEDED') IS TRUE
 	       AND t.model IS NOT DISTINCT FROM p_model
 	       AND coalesce(t.cost_actual, t.cost_partial) > 0
 	       -- A restored task has the input {}.
@@ -122,6 +127,7 @@ CREATE OR REPLACE FUNCTION payonce.quote_basis(p_kind text, p_model text, p_job 
 RETURNS jsonb
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 DECLARE
 	k	payonce.kind := (SELECT u FROM payonce.kind u WHERE u.kind = p_kind);
