@@ -32,6 +32,7 @@ static const char *const names[BILL_FIELDS][NAMES_MAX] = {
 	    "amount", "amount_usd", "cost (USD)", "amount (USD)", "charged",
 	    "billed", "spent" },
 	[BILL_CURRENCY] = { "currency", "amount_currency", "amount/currency" },
+	[BILL_UPSTREAM] = { "byok_usage_inference" },
 };
 
 struct row {
@@ -126,25 +127,51 @@ is_total(const char *cell)
 }
 
 static bool
-read_amount(struct bill *b, const struct row *r, char ret[SHEET_NUMBER_MAX],
-    const char **currency)
+read_amount(struct bill *b, const struct row *r, int field,
+    char ret[SHEET_NUMBER_MAX], const char **currency)
 {
 	const char	*scale = b->scale != NULL ? b->scale :
 			    r->is_in_cents ? "0.01" :
-			    strstr(b->used[BILL_AMOUNT], "nano_usd") != NULL ?
+			    strstr(b->used[field], "nano_usd") != NULL ?
 			    "0.000000001" : NULL;
 	char		 text[CELL_MAX];
 	int		 rc;
 
-	(void)snprintf(text, sizeof(text), "%s", r->cells[BILL_AMOUNT]);
+	(void)snprintf(text, sizeof(text), "%s", r->cells[field]);
 	rc = sheet_number(bare_amount(text, currency), b->decimal_mark, ret);
 	if (rc == 0 && scale != NULL &&
 	    num_decimal_mul(ret, scale, ret, SHEET_NUMBER_MAX) != 0)
 		rc = PO_EINVAL;
 	return rc == 0 || fail(b, "%s %zu: %s \"%.60s\" is %s", r->place,
-	    r->number, b->used[BILL_AMOUNT], r->cells[BILL_AMOUNT],
+	    r->number, b->used[field], r->cells[field],
 	    rc == PO_ERANGE ? "ambiguous; add --decimal . or --decimal ," :
 	    "not an amount");
+}
+
+static bool
+has_amount(const struct row *r, int field)
+{
+	return r->cells[field][strspn(r->cells[field], "-")] != '\0';
+}
+
+static bool
+has_upstream(const struct row *r)
+{
+	return strpbrk(r->cells[BILL_UPSTREAM], "123456789") != NULL;
+}
+
+static bool
+add_upstream(struct bill *b, const struct row *r, char sum[SHEET_NUMBER_MAX],
+    const char **currency)
+{
+	char	 amount[SHEET_NUMBER_MAX];
+
+	if (!has_amount(r, BILL_UPSTREAM))
+		return true;
+	if (!read_amount(b, r, BILL_UPSTREAM, amount, currency))
+		return false;
+	return num_decimal_add(sum, amount, sum, SHEET_NUMBER_MAX) == 0 ||
+	    fail(b, "%s %zu: its amounts are too large", r->place, r->number);
 }
 
 static bool
@@ -152,7 +179,7 @@ add_row(struct bill *b, const struct row *r)
 {
 	const char	*id = r->cells[BILL_ID], *date = r->cells[BILL_DATE];
 	const char	*model = r->cells[BILL_MODEL], *currency = b->currency;
-	char		 amount[SHEET_NUMBER_MAX];
+	char		 amount[SHEET_NUMBER_MAX] = "0";
 	struct when	 w = { 0 };
 
 	if (is_total(id) || is_total(date) || is_total(model) ||
@@ -160,7 +187,7 @@ add_row(struct bill *b, const struct row *r)
 		b->skipped++;
 		return true;
 	}
-	if (r->cells[BILL_AMOUNT][strspn(r->cells[BILL_AMOUNT], "-")] == 0) {
+	if (!has_amount(r, BILL_AMOUNT) && !has_upstream(r)) {
 		if (b->unpriced < BILL_UNPRICED_MAX)
 			b->unpriced_at[b->unpriced] = r->number;
 		b->unpriced++;
@@ -168,7 +195,10 @@ add_row(struct bill *b, const struct row *r)
 		b->place = r->place;
 		return true;
 	}
-	if (!read_amount(b, r, amount, &currency))
+	if (has_amount(r, BILL_AMOUNT) &&
+	    !read_amount(b, r, BILL_AMOUNT, amount, &currency))
+		return false;
+	if (!add_upstream(b, r, amount, &currency))
 		return false;
 	if (*date != '\0' && when_parse(date, b->date_flags, 0, &w) != 0)
 		return fail(b, "%s %zu: %s \"%.60s\": %s%s", r->place,
@@ -242,7 +272,7 @@ read_rows(struct bill *b, struct sheet *s)
 
 /* "1,250" or "1.250" is read by the mark that an unambiguous amount shows. */
 static void
-detect_mark(struct bill *b, struct sheet *s)
+detect_mark(struct bill *b, struct sheet *s, int field)
 {
 	const char	*currency, *text, *point, *comma;
 	char		 plain[SHEET_NUMBER_MAX];
@@ -251,8 +281,8 @@ detect_mark(struct bill *b, struct sheet *s)
 
 	detect_usage(b, sheet_column(s, "usage") >= 0,
 	    sheet_column(s, "model_permaslug") >= 0);
-	for (i = 0; at < 0 && name_of(b, BILL_AMOUNT, i) != NULL; i++)
-		at = sheet_column(s, name_of(b, BILL_AMOUNT, i));
+	for (i = 0; at < 0 && name_of(b, field, i) != NULL; i++)
+		at = sheet_column(s, name_of(b, field, i));
 	while (at >= 0 && b->decimal_mark == 0 && sheet_next(s) == 1) {
 		text = bare_amount(s->cells[at], &currency);
 		point = strrchr(text, '.');
@@ -302,15 +332,17 @@ read_csv(struct bill *b, char *text, size_t len)
 	bool		 is_ok = true;
 	int		 pass;
 
-	for (pass = 0; is_ok && pass < 3; pass++) {
+	for (pass = 0; is_ok && pass < 4; pass++) {
 		if ((file = fmemopen(text, len, "r")) == NULL)
 			return fail(b, "out of memory");
 		if (sheet_open_file(&s, file, own[0] != NULL ? own :
 		    names[BILL_AMOUNT]) != 0)
 			is_ok = fail(b, "%s", s.error);
 		else if (pass == 0)
-			detect_mark(b, &s);
+			detect_mark(b, &s, BILL_AMOUNT);
 		else if (pass == 1)
+			detect_mark(b, &s, BILL_UPSTREAM);
+		else if (pass == 2)
 			detect_order(b, &s);
 		else
 			is_ok = read_rows(b, &s);
@@ -464,6 +496,9 @@ bill_read(struct bill *b, const char *path)
 	buf_init(&b->charges, (size_t)2 * FILE_MAX);
 	if (file == NULL)
 		return false;
+	/* A column that the user names is the whole amount. */
+	if (b->columns[BILL_AMOUNT] != NULL)
+		b->columns[BILL_UPSTREAM] = "none";
 	len = fseek(file, 0, SEEK_END) == 0 ? ftell(file) : 0;
 	if (len <= 0 || len > FILE_MAX)
 		is_ok = fail(b, len <= 0 ? "the file is empty" :

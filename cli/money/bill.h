@@ -11,7 +11,9 @@
 #define BILL_UNPRICED_MAX	10
 
 enum bill_field {
-	BILL_ID, BILL_DATE, BILL_MODEL, BILL_AMOUNT, BILL_CURRENCY, BILL_FIELDS
+	BILL_ID, BILL_DATE, BILL_MODEL, BILL_AMOUNT, BILL_CURRENCY,
+	BILL_UPSTREAM,	/* what OpenRouter bought with the user's own key */
+	BILL_FIELDS
 };
 
 struct bill {

@@ -83,6 +83,18 @@ class Bills(TestCase):
         rounded = f"date,model,cost\n{DAY},gpt-4o,1.2\n{DAY},gpt-4o,0.06\n"
         self.assertEqual(verdicts("daily", rounded), [("matches", 1.26)])
 
+    def test_openrouter_with_ones_own_key(self):
+        shop("byok", [{"id": "k"}])
+        head = "generation_id;cost_total;byok_usage_inference\n"
+        for cells in "0;1,25", "0.05;1.20", ";1.25", "1.25;", "1.25;0":
+            self.assertEqual(verdicts("byok", f"{head}k;{cells}\n"), [("matches", 1.25)], cells)
+        row = {"date": DAY, "model_permaslug": "gpt-4o", "usage": 0.05, "byok_usage_inference": 1.2}
+        self.assertEqual(verdicts("byok", {"data": [row]}), [("matches", 1.25)])
+        self.assertEqual(verdicts("byok", f"{head}k;0.05;1.20\n", "--amount=cost_total"), [("differs", 0.05)])
+        self.assertIn('byok_usage_inference "x"', payonce("reconcile", "x_byok", file(f"{head}k;0;x\n"), status=1))
+        payonce("reconcile", "x_byok", file(head.replace(";", ",") + "k,0,1.250\n"), "--apply", "--actor=ann")
+        self.assertEqual(spent("byok"), 1.25)
+
     def test_a_millionth_is_no_difference(self):
         shop("close", [{"id": "c"}])
         for amount, verdict in ("1.250001", "matches"), ("1.250002", "differs"):
