@@ -36,7 +36,7 @@ static const char *const annotations[] = { "thought", "thoughtSignature",
 /* An array of parts, or a part with what its members have shown so far. */
 struct level {
 	struct jtext_iter	 it;
-	struct jtext		 type, data;
+	struct jtext		 type, data, encrypted, tools;
 	bool			 has_text, has_other;
 };
 
@@ -56,15 +56,32 @@ read_member(struct level *part, struct jtext key, struct jtext v)
 		part->has_other = true;
 	if (jtext_is(key, "data") && jtext_type(v) == JTEXT_STRING)
 		part->data = v;
+	if (jtext_is(key, "encrypted_content"))
+		part->encrypted = v;
+	if (jtext_is(key, "tools"))
+		part->tools = v;
 	return is_container ||
 	    (jtext_type(v) == JTEXT_ARRAY && json_is_among(key, results));
+}
+
+/* Without their content, these two items refer to what the vendor stores. */
+static bool
+is_text(const struct level *part)
+{
+	if (part->type.at == NULL)
+		return part->has_text || !part->has_other;
+	if (jtext_is(part->type, "reasoning"))
+		return !jtext_is_empty(part->encrypted);
+	if (jtext_is(part->type, "additional_tools"))
+		return part->tools.at != NULL &&
+		    !token_limits_has_vendor_tools(part->tools);
+	return json_is_among(part->type, text_types);
 }
 
 static void
 judge_part(const struct level *part, struct token_limits *l)
 {
-	if (part->type.at != NULL ? json_is_among(part->type, text_types) :
-	    part->has_text || !part->has_other)
+	if (is_text(part))
 		return;
 	l->is_in_open = true;
 	if (part->data.at != NULL)

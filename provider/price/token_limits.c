@@ -95,8 +95,8 @@ scan_members(struct jtext request, struct token_limits *l)
 	}
 }
 
-static bool
-has_vendor_tools(struct jtext tools)
+bool
+token_limits_has_vendor_tools(struct jtext tools)
 {
 	static const char *const own[] = { "function", "custom", "toolSpec",
 	    "functionDeclarations", "function_declarations", "cachePoint",
@@ -167,8 +167,8 @@ read_settings(const char *format, struct jtext request, int64_t prompts,
 	if (jtext_is(json_at(request, "speed"), "fast"))
 		memcpy(l->tier, "fast", sizeof("fast"));
 	l->has_tools = has_any(request, server_side) ||
-	    has_vendor_tools(json_at(request, "tools")) ||
-	    has_vendor_tools(json_at(request, "toolConfig/tools"));
+	    token_limits_has_vendor_tools(json_at(request, "tools")) ||
+	    token_limits_has_vendor_tools(json_at(request, "toolConfig/tools"));
 	l->is_in_open |= l->has_tools || has_any(request, stored);
 	if (strcmp(format, "images") == 0)
 		l->out = image_tokens(json_at(request, "quality"));

@@ -75,6 +75,8 @@ void		token_limits_read(const char *format, struct jtext request,
 		    struct token_limits *ret);
 /* Opens the input, and counts this value as a file instead of text. */
 void		token_limits_add_media(struct token_limits *, struct jtext);
+/* Whether a list has a tool that the vendor runs itself. */
+bool		token_limits_has_vendor_tools(struct jtext tools);
 
 /* content.c */
 

@@ -157,6 +157,19 @@ class Content(unittest.TestCase):
             ],
         )
 
+    def test_reasoning_and_tools_are_firm_only_if_inline(self):
+        for is_open, item in (
+            (False, {"type": "reasoning", "id": "rs_1", "summary": [], "encrypted_content": "gAAA"}),
+            (True, {"type": "reasoning", "id": "rs_1", "encrypted_content": None}),
+            (True, {"type": "reasoning", "id": "rs_1", "encrypted_content": ""}),
+            (False, {"type": "additional_tools", "role": "developer", "tools": [{"type": "function", "name": "f"}]}),
+            (True, {"type": "additional_tools", "role": "developer", "tools": [{"type": "web_search"}]}),
+            (True, {"type": "additional_tools", "id": "at_1"}),
+        ):
+            self.check(is_open, [("openai", {"input": [item]})])
+        large = {"type": "reasoning", "encrypted_content": "A" * 100000}
+        self.assertAlmostEqual(float(tried("openai", {"input": [large]})["bound"]), 0.25, 2)
+
     def test_inline_media_does_not_count_as_text(self):
         small, large = (
             tried("gemini_interactions", {"input": [{"data": "A" * n, "type": "image"}]}) for n in (4, 90000)
@@ -217,6 +230,16 @@ class Reasons(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("anthropic.conf lacks in answer { }: tired\n", done.stderr)
         self.assertIn("genai.d.ts: no value was found", done.stderr)
+
+    def test_a_moved_price_source_is_noticed(self):
+        module = top / "node_modules/@pydantic/genai-prices/index.js"
+        module.parent.mkdir(parents=True)
+        for version, status in ("v2", 0), ("v3", 1):
+            url = f"https://raw.githubusercontent.com/pydantic/genai-prices/main/prices/new_data/{version}/data.json"
+            module.write_text(f"exports.REMOTE_DATA_JSON_URL = '{url}';")
+            words = [SOURCES / ".ci/price-source", top / "node_modules"]
+            done = subprocess.run(words, capture_output=True, text=True, check=False)
+            self.assertEqual((done.returncode, url in done.stderr), (status, bool(status)))
 
 
 if __name__ == "__main__":
