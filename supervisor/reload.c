@@ -320,6 +320,9 @@ reload_run(struct super *super, struct buf *told)
 	conf_free(&old);
 	go_on(super);
 	tell_unusable(told, next);
+	/* reload_read() has logged these. */
+	if (told != NULL && next->warnings != NULL)
+		(void)buf_printf(told, "warning: %s\n", next->warnings);
 	log_info("reloaded %s", super->conf_path);
 	return 0;
 }

@@ -134,6 +134,7 @@ ask_model(struct cli *cli, const struct provider *p, const char *key,
 	int				 rc;
 
 	pricelist_find(slice_of(buf_text(&im->list)), model, &known, &entry);
+	pricelist_find(slice_of(buf_text(&im->timed)), model, &known, &entry);
 	if (model == NULL || known == NAME_EXACT)
 		return 0;
 	buf_init(&body, SOURCE_MAX);
@@ -288,20 +289,27 @@ save(const struct cli *cli, const struct conf *conf, struct import *im,
 {
 	FILE			*out = cli->is_json ? stderr : stdout;
 	struct pricefile	 file;
-	struct buf		 merged;
-	size_t			 changed = 0, kept = 0;
+	struct buf		 old, merged;
+	size_t			 changed = 0, kept = 0, removed = 0;
 	int			 rc = prices_open(cli, conf, o->is_dry, &file);
 
 	buf_init(&merged, PRICELIST_MAX);
-	if (rc == 0 && ((!may_lower && confirm_decreases(cli, o, file.text, im,
-	    &kept) != 0) || prices_merge(cli, slice_of(file.text),
-	    slice_of(buf_text(&im->list)), &merged, &changed) != 0)) {
+	buf_init(&old, PRICELIST_MAX);
+	if (rc == 0 && !may_lower)
+		rc = confirm_decreases(cli, o, file.text, im, &kept);
+	if (rc == 0)
+		rc = prices_remove_fal(cli, file.text,
+		    slice_of(buf_text(&im->timed)), &old, &removed);
+	if (rc == 0)
+		rc = prices_merge(cli, slice_of(buf_text(&old)),
+		    slice_of(buf_text(&im->list)), &merged, &changed);
+	if (rc < 0) {
 		cli_fail(cli, "no price was changed", "too many prices");
 		rc = EXIT_CODE_FAILED;
 	}
 	if (rc == 0 && !cli->is_json)
 		(void)printf("models read: %zu, new or changed: %zu, without a "
-		    "price: %zu\n", im->models, changed, im->skipped);
+		    "price: %zu\n", im->models, changed + removed, im->skipped);
 	if (rc == 0)
 		rc = prices_save(cli, &file, buf_text(&merged), o->is_dry);
 	if (rc == 0 && kept > 0) {
@@ -311,6 +319,7 @@ save(const struct cli *cli, const struct conf *conf, struct import *im,
 		again_print(out, &(struct again){ .option = "--yes",
 		    .is_whole = true });
 	}
+	buf_done(&old);
 	buf_done(&merged);
 	pricefile_close(&file);
 	return rc;
@@ -328,7 +337,7 @@ load(struct cli *cli, const struct conf *conf, int argc, char **argv,
 		rc = read_source(cli, argv[0], im);
 	else
 		(void)cli_usage(cli, "import one file at a time");
-	if (rc == 0 && (im->models == 0 ||
+	if (rc == 0 && ((im->models == 0 && buf_left(&im->timed) == 0) ||
 	    pricelist_check(slice_of(buf_text(&im->list))) != 0)) {
 		cli_fail(cli, formats, "%s has %s", argv[0], im->models == 0 ?
 		    "no prices" : "a malformed date or time");
@@ -403,6 +412,23 @@ show_all(struct cli *cli, const struct conf *conf, int argc, char **argv)
 	return EXIT_CODE_OK;
 }
 
+static void
+advise_estimate(const struct cli *cli, struct slice models)
+{
+	struct slice	 entry, name;
+
+	while (pricelist_next(&models, "model", &entry)) {
+		name = pricelist_name(entry);
+		if (pricelist_shipped_entry("fal", name).at != NULL)
+			continue;
+		cli_fail(cli, "give its run or batch --estimate USD, or its "
+		    "kind an estimate, with the price of one request from the "
+		    "model's page", "%.*s has no price: fal lists a rate by "
+		    "compute time, which may be far below what it bills",
+		    (int)name.len, name.at);
+	}
+}
+
 static int
 import(struct cli *cli, const struct conf *conf, int argc, char **argv,
     const struct import_options *o)
@@ -416,6 +442,7 @@ import(struct cli *cli, const struct conf *conf, int argc, char **argv,
 		return cli_usage(cli, "--date: %s", day.error);
 	day.text[10] = '\0';
 	buf_init(&im.list, PRICELIST_MAX);
+	buf_init(&im.timed, PRICELIST_MAX);
 	if ((argc > 0 ? load(cli, conf, argc, argv, &im) :
 	    load(cli, conf, 1, (char *[]){ usual }, &im)) != 0)
 		rc = EXIT_CODE_FAILED;
@@ -424,6 +451,9 @@ import(struct cli *cli, const struct conf *conf, int argc, char **argv,
 		    EXIT_CODE_FAILED;
 	else
 		rc = save(cli, conf, &im, o, argc > 0 || o->is_yes);
+	if (rc == 0)
+		advise_estimate(cli, slice_of(buf_text(&im.timed)));
+	buf_done(&im.timed);
 	buf_done(&im.list);
 	return rc;
 }

@@ -13,9 +13,11 @@
 #include "provider/parts.h"
 #include "provider/price/user_rates.h"
 
-/* USD for a million tokens.  A lower rate is probably that of one token. */
-#define RATE_MIN	0.0005
-#define RATE_MAX	9000
+enum { RATE_NAMES = 4 };
+
+static const char *const rate_names[][2] = { { "in", "--input" },
+    { "out", "--output" }, { "cached", "--cached" },
+    { "write", "--cache-write" } };
 
 struct setting {
 	const struct cli		*cli;
@@ -69,6 +71,50 @@ choose_api(const struct cli *cli, const struct conf *conf, const char *name,
 	    find_token_api(conf, api);
 }
 
+/* Today's rates for a million tokens; negative where there is none. */
+static void
+read_rates(const struct setting *s, double ret[RATE_NAMES])
+{
+	const struct rate_query	 now = { .time_s = time(NULL), .tier = "" };
+	struct slice		 block;
+	struct rates		 rates;
+
+	pricelist_rates(provider_listing(s->api->provider, s->model, &block),
+	    &now, &rates);
+	for (int i = 0; i < RATE_NAMES; i++)
+		ret[i] = rates_number(&rates, rate_names[i][0]) * 1e6;
+}
+
+/* Bills that state only tokens can never correct a rate that is too low. */
+static void
+compare_rates(const struct setting *s, const double before[RATE_NAMES])
+{
+	double	 after[RATE_NAMES];
+	char	 old[DECIMAL_MAX], new[DECIMAL_MAX];
+	int	 low = -1;
+
+	read_rates(s, after);
+	for (int i = 0; i < RATE_NAMES; i++) {
+		if (before[i] < 0 || after[i] < 0)
+			continue;
+		pricelist_format(before[i], old);
+		pricelist_format(after[i], new);
+		if (!s->cli->is_json)
+			(void)printf("%s was %s/M, and is now %s/M\n",
+			    rate_names[i][1], old, new);
+		/* The margin is for rounding at exactly a tenth. */
+		if (low < 0 && after[i] * 10.000001 < before[i])
+			low = i;
+	}
+	if (low < 0 || buf_left(&s->block) == 0)
+		return;
+	cli_fail(s->cli, "if the vendor's page has another unit, convert the "
+	    "rates and set them again", "warning: %s falls %s. Rates are in "
+	    "USD for a million tokens, and one that is too low lets a bill "
+	    "exceed its limit", rate_names[low][1],
+	    after[low] > 0 ? "below a tenth of its old rate" : "to zero");
+}
+
 /* Refuses rates that would not count. */
 static int
 check_model(const struct setting *s)
@@ -107,7 +153,8 @@ put_rate(struct setting *s, const char *option, const char *key,
 	given += given[0] == '$';
 	if (given[0] != '-' && num_decimal_check(given) == 0)
 		value = pricelist_number(given);
-	if (value < 0 || (value > 0 && value < RATE_MIN) || value > RATE_MAX)
+	if (value < 0 || (value > 0 && value < TOKEN_RATE_MIN) ||
+	    value > TOKEN_RATE_MAX)
 		return cli_usage(s->cli, "%s takes the vendor's price in USD "
 		    "for a million tokens, such as 2.50, not \"%.40s\"", option,
 		    given);
@@ -174,8 +221,10 @@ apply(const struct setting *s, struct conf *conf, bool is_dry)
 {
 	struct pricefile	 file;
 	struct buf		 list;
+	double			 before[RATE_NAMES];
 	int			 rc = prices_open(s->cli, conf, is_dry, &file);
 
+	read_rates(s, before);
 	buf_init(&list, PRICELIST_MAX);
 	if (rc == 0 && (edit_list(s, file.text, &list) != 0 ||
 	    !models_use_prices(conf, buf_text(&list)))) {
@@ -188,8 +237,10 @@ apply(const struct setting *s, struct conf *conf, bool is_dry)
 		    file.path, s->model, s->api->desc->name);
 	else if (rc == 0)
 		rc = prices_save(s->cli, &file, buf_text(&list), is_dry);
-	if (rc == 0)
+	if (rc == 0) {
 		prices_show(s->cli, s->api, s->model);
+		compare_rates(s, before);
+	}
 	buf_done(&list);
 	pricefile_close(&file);
 	return rc;

@@ -23,6 +23,7 @@
 #include "common/conf/conf.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "provider/price/pricelist.h"
 #include "common/process/features.h"
 #include "common/process/priv.h"
 #include "common/process/secret.h"
@@ -59,10 +60,14 @@ doctor_conf(struct doctor *d)
 		doctor_say(d, HEALTH_FAIL, "configuration", "correct the "
 		    "file; `payonced -t` checks it, a running payonced keeps "
 		    "what it had", "%s", error != NULL ? error : path);
-	if (d->conf != NULL && d->conf->warnings != NULL)
-		doctor_say(d, HEALTH_WARN, "configuration", "these keys still "
-		    "load; UPGRADING.md shows the new ones", "%s",
-		    d->conf->warnings);
+	for (struct slice rest = slice_of(d->conf != NULL ? d->conf->warnings :
+	    NULL); rest.len > 0;) {
+		const struct slice	 line = slice_line(&rest);
+
+		doctor_say(d, HEALTH_WARN, "configuration", "correct that "
+		    "line, which still loads; payonce-upgrading(7) shows what "
+		    "replaces an old key", "%.*s", (int)line.len, line.at);
+	}
 	mem_free(error);
 }
 

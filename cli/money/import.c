@@ -334,15 +334,21 @@ put_fal_rates(struct import *im, struct jtext price, struct slice shipped)
 static void
 put_fal(struct import *im, struct jtext price)
 {
-	char		 id[WORD_MAX];
+	char		 id[WORD_MAX], unit[WORD_MAX] = "";
 	const bool	 has_id = read_word(price, "endpoint_id", id);
 	struct slice	 shipped = pricelist_shipped_entry("fal", slice_of(id));
 
-	/* For some models that bill by output, the API has a machine's rate. */
-	if (!has_id || !jtext_is(json_at(price, "currency"), "USD") ||
-	    (shipped.at != NULL &&
-	    jtext_starts(json_at(price, "unit"), "compute"))) {
+	if (!has_id || !jtext_is(json_at(price, "currency"), "USD")) {
 		im->skipped++;
+		return;
+	}
+	/* For some models that bill by output, the API has a machine's rate. */
+	json_copy(json_at(price, "unit"), unit, sizeof(unit));
+	if (strcasestr(unit, "compute") != NULL ||
+	    strcasestr(unit, "gpu") != NULL) {
+		im->skipped++;
+		if (im->rc == 0)
+			im->rc = buf_printf(&im->timed, "model %s\n", id);
 		return;
 	}
 	if (im->models++ == 0)

@@ -8,6 +8,7 @@
 
 struct import {
 	struct buf	 list;
+	struct buf	 timed;		/* fal's models with a machine's rate */
 	const char	*date;
 	size_t		 models;
 	size_t		 skipped;	/* without a usable price */

@@ -49,7 +49,8 @@ print_change(const struct cli *cli, struct slice vendor, struct slice before,
 {
 	if (cli->is_json) {
 		prices_put_json("{\"vendor\":", vendor);
-		prices_put_json(",\"model\":", pricelist_name(after));
+		prices_put_json(",\"model\":", pricelist_name(
+		    after.at != NULL ? after : before));
 		prices_put_json(",\"before\":", before);
 		prices_put_json(",\"after\":", after);
 		(void)puts("}");
@@ -98,6 +99,31 @@ merge_vendor(const struct cli *cli, struct slice old, struct slice new,
 		if (prices_namesake(new, "model", model).at == NULL)
 			rc = buf_put(out, model.at, model.len);
 	return rc;
+}
+
+int
+prices_remove_fal(const struct cli *cli, const char *list, struct slice models,
+    struct buf *out, size_t *ret_removed)
+{
+	struct slice	 rest = prices_namesake(slice_of(list), "vendor",
+			    slice_of("vendor fal")), entry;
+	int		 rc = 0;
+
+	*ret_removed = 0;
+	while (rc == 0 && pricelist_next(&rest, "model", &entry)) {
+		if (prices_namesake(models, "model", entry).at == NULL)
+			continue;
+		/* A shipped model's price by output must not fall back. */
+		if (pricelist_formula_kind(entry) != FORMULA_NONE &&
+		    pricelist_shipped_entry("fal",
+		    pricelist_name(entry)).at != NULL)
+			continue;
+		print_change(cli, slice_of("fal"), entry, (struct slice){ 0 });
+		++*ret_removed;
+		rc = buf_put(out, list, (size_t)(entry.at - list));
+		list = entry.at + entry.len;
+	}
+	return rc != 0 ? rc : buf_puts(out, list);
 }
 
 int

@@ -119,26 +119,44 @@ is_recent(struct slice block)
 	    time(NULL) / 86400 - day <= RENEWAL_DAYS;
 }
 
+/* fal's API renews its own prices, and genai-prices those of tokens. */
+static bool
+is_source_of(struct slice imported, const struct provider *p,
+    bool has_token_rates)
+{
+	if (user_rates_is_block(imported))
+		return false;
+	if (slice_is(pricelist_name(imported), "fal"))
+		return is_fal(p);
+	return has_token_rates;
+}
+
 bool
 renewal_note_age(const struct renewal *r, const char *prefix)
 {
 	const struct provider	*p = find_provider(r);
-	struct slice		 block = { 0 }, rest, imported;
+	struct slice		 block = { 0 }, rest, imported, entry = { 0 };
+	struct rates		 rates;
+	bool			 has_token_rates;
 
 	if (p != NULL && !has_fixed_price(p, r->model))
-		(void)provider_listing(p, r->model, &block);
+		entry = provider_listing(p, r->model, &block);
 	if (p == NULL || block.at == NULL || is_recent(block))
 		return false;
+	pricelist_rates(entry, &(struct rate_query){ .time_s = time(NULL),
+	    .tier = "" }, &rates);
+	has_token_rates = rates_number(&rates, "in") >= 0;
 	rest = slice_of(r->conf->prices);
 	while (pricelist_next(&rest, "vendor", &imported))
-		if (!user_rates_is_block(imported) && is_recent(imported))
+		if (is_recent(imported) &&
+		    is_source_of(imported, p, has_token_rates))
 			return false;
 	(void)fprintf(r->out, "%sthe limit relies on prices of %.10s, over %d "
 	    "days old; ", prefix, pricelist_attribute(block, "date").at,
 	    RENEWAL_DAYS);
 	if (user_rates_is_block(block)) {
 		print_set(r, "renew them with `");
-	} else if (p->cost.format != NULL || is_fal(p)) {
+	} else if (has_token_rates || is_fal(p)) {
 		print_import(r, "renew them with `");
 	} else {
 		print_verb(r, "compare the vendor's page with `");

@@ -13,6 +13,7 @@ libconfig_a_SOURCES = \
 	common/conf/parse.c \
 	common/conf/parse.h \
 	common/conf/prefix.c \
+	common/conf/price_units.c \
 	common/conf/providers.c \
 	common/conf/refusals.c \
 	common/conf/runs.c \

@@ -90,4 +90,9 @@ void	unlisted_add_kinds(struct parse *, struct conf *);
 /* conf.c */
 bool	kind_name_is_good(const char *);
 
+/* price_units.c */
+
+/* Adds a line to conf->warnings for each implausible token price. */
+void	price_units_check(struct conf *);
+
 #endif

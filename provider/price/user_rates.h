@@ -17,6 +17,10 @@
 
 #define OWN_VENDOR	"own"
 
+/* USD for a million tokens.  A lower rate is probably that of one token. */
+#define TOKEN_RATE_MIN	0.0005
+#define TOKEN_RATE_MAX	9000
+
 bool	user_rates_is_block(struct slice block);
 /* Whether the block has rates for this provider's account or price list. */
 bool	user_rates_apply(const struct provider *, struct slice block);

@@ -3,6 +3,7 @@
 import datetime
 import json
 import random
+import re
 import unittest
 
 from harness import sandbox as v
@@ -178,6 +179,37 @@ class Prices(TestCase):
         v.script((200, v.JSON, chat(M)))
         buy("after", [{}])
         self.assertEqual(float(rows("cost", "--kind", "after")[0]["spent"]), 4)
+
+    def test_a_token_price_without_its_unit(self):
+        original = v.CONF.read_text()
+        self.addCleanup(payonce, "reload")
+        self.addCleanup(v.CONF.write_text, original)
+        cases = [
+            ("openai_chat", "rates = 'model 7\n %s'", "above=9 in=2.5 cached=0.005 out=10/K searches=10/K"),
+            ("anthropic", "price = {'%s'}", "2026-01-01 m: in=0.000003 read=0.3"),
+            ("ark", "price = '%s'", "10"),
+            ("openai_chat", "price = '%s'", "in=9000/M out=0.00001"),
+            ("replicate", "price = '%s'", "seconds=0.5 images=2"),
+            ("kling", "price = '%s'", "0.14"),
+        ]
+        fixed = [
+            "above=9 in=2.5/M cached=0.005/M out=10/M searches=10/K",
+            "2026-01-01 m: in=0.000003 read=0.3/M",
+            "10/M",
+        ]
+
+        def configure(lines):
+            sections = [
+                f"provider unit{n} {{ like = {like}  cost {{ {form % line} }} }}\n"
+                for n, ((like, form, _), line) in enumerate(zip(cases, lines, strict=False))
+            ]
+            v.CONF.write_text(original + "".join(sections) + "provider unit_copy { like = unit0 }\n")
+
+        configure(line for _, _, line in cases)
+        for said in payonce("reload"), payonce("doctor", status=None):
+            self.assertCountEqual(re.findall(r"payonce.conf:\d+: cost.*write: (.*)", said), fixed, said)
+        configure(fixed)
+        self.assertNotIn("/M", payonce("reload"))
 
     def test_damaged_list_is_refused_or_read(self):
         dice, text = random.Random(1), json.dumps(listing(2.5))

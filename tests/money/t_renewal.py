@@ -159,6 +159,17 @@ class Import(Case):
             payonce("prices", "import", status=1)
             self.assertEqual(LIST.read_bytes(), before)
 
+    def test_a_rate_by_compute_time_is_removed(self):
+        set_rates("gpt-77", 1, 1)
+        LIST.write_text("vendor fal date=2026-12-01\nmodel a/b\n\tunits=0.00017\nmodel a/c\n\tunits=0.4\n")
+        price = {"endpoint_id": "a/b", "unit_price": 0.00017, "unit": "compute seconds", "currency": "USD"}
+        source.response = 200, {"prices": [price]}
+        for changed in 1, 0:
+            said = payonce("prices", "import", "fal", "a/b", keys=["FAL_KEY"])
+            self.assertRegex(said, f"(?s)new or changed: {changed}.*a/b has no price.*--estimate USD")
+            self.assertIsNone(entry("a/b", provider="fal"))
+            self.assertIn("units=0.4", entry("a/c", provider="fal"))
+
     def test_a_service_has_its_own_list(self):
         conf = processes.directory(site.top / "service") / "payonce.conf"
         conf.write_text(f"database = none  worker_path = /bin/false  providers = '{site.top}/bin/providers.d/*.conf'")
@@ -192,6 +203,14 @@ class Set(Case):
         payonce("prices", "import")
         self.assertEqual(entry("gpt-77"), "model gpt-77\n\tin=20/M out=100/M cached=1/M\n\tabove=9 in=30/M\n")
         self.assertIn("write=10/M write_1h=16/M", set_rates("claude-opus-77", 8, 40))
+
+    def test_a_steep_fall_gets_a_warning(self):
+        said = set_rates("gpt-4o", 0.0025, 0.01, "--dry-run")
+        self.assertIn("--input was 2.5/M, and is now 0.0025/M\n--output was 10/M, and is now 0.01/M\n", said)
+        self.assertRegex(said, "warning: --input falls below a tenth.*million tokens")
+        self.assertNotIn("warning", set_rates("gpt-4o", 0.25, 1))
+        self.assertRegex(set_rates("gpt-4o", 0.25, 0, "--json"), "^{.*}\n.*warning: --output falls to zero")
+        self.assertNotIn("warning", set_rates("gpt-77", 0, 0))
 
     def test_bad_input_changes_nothing(self):
         for rate in "USD", "-1", "2,5", "0.000002", "1e30", "":
@@ -282,6 +301,17 @@ class Instance(Case):
         source.response[1][0]["id"] = "groq"
         payonce("prices", "import", "--date", days_ago(88))
         self.assertNotIn("90 days", run("gpt-80", "tag42", "--max-spend=5"))
+
+    def test_an_import_does_not_hide_old_media_prices(self):
+        publish({"gpt-80": (1, 1)})
+        payonce("prices", "import")
+        said = batch("bfl", "media", ["a"], "--model=flux-2-pro", "--max-spend=5", "--dry-run", BFL_API_KEY="made-up")
+        self.assertIn("over 90 days old; compare the vendor's page", said)
+
+    def test_settings_with_a_price_without_its_unit(self):
+        (site.top / "unit.conf").write_text("provider openai_chat { cost { price = 'in=2.5' } }\n")
+        said = batch("gpt-4o", "unit", ["a"], "--settings=unit.conf", "--dry-run")
+        self.assertEqual(re.findall("warning: unit.conf:1: cost.price.*write: (.*)", said), ["in=2.5/M"])
 
     def test_fal_is_asked_with_the_exported_key(self):
         source.response = (

@@ -24,6 +24,7 @@
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "provider/price/pricelist.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "provider/protected_host.h"
@@ -166,15 +167,36 @@ add_protected(const struct instance *o, struct buf *m)
 	return is_added;
 }
 
+/* The settings were parsed from memory, so their file's name is put back. */
+static void
+print_warnings(const struct cli *cli, const struct instance *o,
+    const struct conf *conf)
+{
+	const size_t	 skip = strlen(conf->path);
+	struct slice	 rest = slice_of(conf->warnings), line;
+
+	while (rest.len > 0) {
+		line = slice_line(&rest);
+		if (strncmp(line.at, conf->path, skip) == 0)
+			cli_fail(cli, NULL, "warning: %s%.*s",
+			    o->settings != NULL ? o->settings :
+			    "the remembered --settings",
+			    (int)(line.len - skip), line.at + skip);
+	}
+}
+
 /* The settings or a provider file may name the variables of another vendor. */
 static void
-learn_variables(const struct instance *o, const struct buf *m)
+learn_variables(const struct cli *cli, const struct instance *o,
+    const struct buf *m)
 {
 	struct conf	*conf = instance_load_conf(o, message_get(m,
 			    "settings"));
 
 	if (conf != NULL)
 		sdks_add(conf);
+	if (conf != NULL && o->keeper_of == NULL)
+		print_warnings(cli, o, conf);
 	conf_free(&conf);
 }
 
@@ -243,7 +265,7 @@ request_make(const struct cli *cli, const struct instance *o, struct buf *ret)
 	    !add_file(cli, ret, "settings", o->settings) ||
 	    !add_settings_path(o, ret) || !add_prices(cli, o, ret))
 		return EXIT_CODE_FAILED;
-	learn_variables(o, ret);
+	learn_variables(cli, o, ret);
 	if (!add_environment(ret) || !add_protected(o, ret) ||
 	    !certificates_add(cli, ret))
 		return EXIT_CODE_FAILED;
