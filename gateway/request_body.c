@@ -79,6 +79,12 @@ refuse_body(struct call *c, int rc)
 		    "names of at most 1024 bytes.");
 }
 
+/*
+ * A queued call is checked once a second, and Replicate's Python SDK gives up
+ * half a second after its wait.
+ */
+enum { WAIT_MARGIN_MS = 2000 };
+
 /* "Prefer: wait=10": how long a client waits for more than an id. */
 static int64_t
 preferred_wait_ms(struct evhttp_request *request)
@@ -155,7 +161,7 @@ prepare_paid(struct call *c)
 	    buf_text(&o->body), buf_left(&o->body));
 	c->paid.prefers_wait = preferred_wait_ms(c->caller.request) > 0;
 	c->paid.queued_at = mono_add_ms(c->arrived_at,
-	    preferred_wait_ms(c->caller.request));
+	    preferred_wait_ms(c->caller.request) - WAIT_MARGIN_MS);
 	if (o->spool != NULL && c->preloaded.urls == NULL)
 		buf_done(&o->body);
 	return 0;

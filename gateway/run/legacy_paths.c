@@ -9,6 +9,7 @@
 
 #include "common/mem.h"
 #include "gateway/call.h"
+#include "provider/price/pricing.h"
 
 static bool
 has_path(const struct call *c, const char *url)
@@ -50,6 +51,20 @@ former_gemini_url(const struct call *c)
 	    NULL;
 }
 
+/* A copy of Kling's file has its price list, but may have another key. */
+static bool
+is_kling(const struct provider *p)
+{
+	return strcmp(provider_secret_name(p), "kling") == 0 ||
+	    slice_is(provider_vendor(p), "kling");
+}
+
+bool
+legacy_paths_is_poll(const struct call *c)
+{
+	return c->route.url.what == SERVED_POLL && is_kling(c->route.provider);
+}
+
 char *
 legacy_paths_url(const struct call *c)
 {
@@ -68,7 +83,7 @@ legacy_paths_url(const struct call *c)
 		return url;
 	if (strcmp(vendor, "gemini") == 0)
 		return former_gemini_url(c);
-	if (strcmp(vendor, "kling") == 0)
+	if (is_kling(r->provider))
 		return mem_strdup(r->bare);
 	return fnmatch("@(openai_decisions|together_text|@(ark|openrouter|xai)"
 	    "_image)", name, FNM_EXTMATCH) == 0 || (r->url.is_further &&

@@ -187,7 +187,7 @@ rules_admit(struct call *c)
 	    c->route.is_unlisted || c->run.former != NULL ? "t" : "f",
 	    google_upload_put_part(c, part) ? part : NULL,
 	    c->type == CALL_PAID ? "f" : "t",
-	    c->route.url.what == SERVED_FREE ?
+	    c->route.url.what == SERVED_FREE || legacy_paths_is_poll(c) ?
 	    gateway_method(c->caller.request) : NULL,
 	    c->route.is_prefixed ? c->route.kind->prefix : NULL,
 	    buf_text(&c->gateway->key_digests), c->response.request }, NULL,

@@ -113,6 +113,8 @@ char	*unlisted_path_bare_url(const struct conf_kind *, const char *url);
 
 /* The bare URL under which 0.6 served this POST as unlisted, or NULL. */
 char	*legacy_paths_url(const struct call *);
+/* Whether release 0.10 may have kept this poll as an unlisted GET. */
+bool	legacy_paths_is_poll(const struct call *);
 /* Turns a paid call whose envelope is packed into an unlisted one. */
 bool	legacy_paths_unlist(struct call *);
 

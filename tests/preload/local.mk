@@ -4,7 +4,7 @@ CI_TESTS += tests/preload/t_clients.py tests/preload/t_rules.py
 CI_TESTS += tests/preload/t_connections.py
 CI_TESTS += tests/preload/t_bypass.py
 CI_TESTS += tests/preload/t_protect_short.sh
-FULL_TESTS += tests/preload/t_protect.py
+FULL_TESTS += tests/preload/t_media_jobs.py tests/preload/t_protect.py
 FULL_TESTS += tests/preload/t_all_clients.sh
 CI_TESTS += tests/preload/t_channels.py
 
@@ -22,6 +22,7 @@ EXTRA_DIST += \
 	tests/preload/t_channels.py \
 	tests/preload/t_clients.py \
 	tests/preload/t_connections.py \
+	tests/preload/t_media_jobs.py \
 	tests/preload/t_protect.py \
 	tests/preload/t_protect_short.sh \
 	tests/preload/t_rules.py \

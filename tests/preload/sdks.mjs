@@ -5,9 +5,16 @@ const picture = new Blob([content], { type: "image/png" }), messages = [{ role: 
 const download = async (url) => (await fetch(url)).arrayBuffer();
 const make = async (module, member = "default", ...options) => new (await import(module))[member](...options);
 
-async function vercelImage(vendor, model) {
-  const { generateImage } = await import("ai"), provider = (await import(`@ai-sdk/${vendor}`))[vendor];
-  return (await generateImage({ model: provider.image(model), prompt })).image.uint8Array;
+async function vercelImage(vendor, model, member = vendor, providerOptions = {}) {
+  const { generateImage } = await import("ai"), provider = (await import(`@ai-sdk/${vendor}`))[member];
+  return (await generateImage({ model: provider.image(model), prompt, providerOptions })).image.uint8Array;
+}
+
+async function vercelVideo(vendor, model) {
+  const { experimental_generateVideo: generate } = await import("ai"), provider = (await import(`@ai-sdk/${vendor}`))[vendor];
+  // The SDK's own download refuses the mock's reserved address.
+  const fetchFile = async ({ url }) => ({ data: new Uint8Array(await download(url)), mediaType: "video/mp4" });
+  return (await generate({ model: provider.video(model), prompt, poll: { intervalMs: 200 }, download: fetchFile })).video.uint8Array;
 }
 
 async function fal(model, input) {
@@ -15,8 +22,8 @@ async function fal(model, input) {
     onQueueUpdate: (update) => update.status === "COMPLETED" && update.logs.forEach(console.error) })).data.images[0].url;
 }
 
-async function replicate(input) {
-  const [file] = await (await make("replicate")).run("black-forest-labs/flux-schnell", { input });
+async function replicate(input, wait) {
+  const [file] = await (await make("replicate")).run("black-forest-labs/flux-schnell", { input, wait });
   return (await file.blob()).arrayBuffer();
 }
 
@@ -27,6 +34,7 @@ async function speak(text) {
 }
 
 const CLIP = "fal-ai/kling-video/v2.5-turbo/pro/image-to-video";
+const VEO = "veo-3.1-fast-generate-preview";
 const clients = {
   fal: async () => download(await fal("fal-ai/flux/dev", { prompt })),
   "fal-upload": async () => download(await fal(CLIP, { prompt, image_url: picture })),
@@ -66,6 +74,20 @@ const clients = {
       { baseURL: "https://openrouter.ai/api/v1", apiKey: process.env.OPENROUTER_API_KEY });
     return (await chat.completions.create({ model: "openai/gpt-4o", messages })).choices[0].message.content;
   },
+  async kling() {
+    const url = "https://api-beijing.klingai.com/v1/videos/text2video";
+    const headers = { Authorization: `Bearer ${process.env.KLING_API_KEY}`, "Content-Type": "application/json" };
+    const body = JSON.stringify({ model_name: "kling-v2-5-turbo", prompt, duration: "5" });
+    let { data } = await (await fetch(url, { method: "POST", headers, body })).json();
+    while (data.task_status !== "succeed") ({ data } = await (await fetch(`${url}/${data.task_id}`, { headers })).json());
+    return download(data.task_result.videos[0].url);
+  },
+  "replicate-briefly": () => replicate({ prompt }, { mode: "block", timeout: 1 }),
+  "vercel-replicate-briefly": () => vercelImage("replicate", "black-forest-labs/flux-schnell", "replicate",
+    { replicate: { maxWaitTimeInSeconds: 1 } }),
+  "vercel-bfl": () => vercelImage("black-forest-labs", "flux-2-pro", "blackForestLabs"),
+  "vercel-fal-video": () => vercelVideo("fal", "fal-ai/veo3.1"),
+  "vercel-veo": () => vercelVideo("google", VEO),
   "vercel-fal": () => vercelImage("fal", "fal-ai/flux/dev"),
   "vercel-replicate": () => vercelImage("replicate", "black-forest-labs/flux-schnell"),
   "vercel-openai": () => vercelImage("openai", "gpt-image-2"),

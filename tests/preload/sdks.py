@@ -51,6 +51,12 @@ def replicate_upload():
     )[0].read()
 
 
+def replicate_briefly():
+    import replicate
+
+    return replicate.run("black-forest-labs/flux-schnell", input={"prompt": prompt}, wait=5)[0].read()
+
+
 def bfl_region():
     import requests
 

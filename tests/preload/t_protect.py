@@ -111,6 +111,15 @@ OWN_ROUTES = [
     (r"POST queue.example/echo", lambda r: [r.charge(0.01), r.path, r.headers["Cookie"]]),
     (r"POST (?:other|queue).example/say", lambda r: {"said": r.charge(0.01)}),
     (r"POST api-beijing.klingai.com/v1/videos/text2video", lambda r: {"code": 0, "data": {"task_id": r.charge(0.35)}}),
+    (
+        r"GET api-beijing.klingai.com/v1/videos/text2video/(\w+)",
+        lambda r, made: {
+            "data": {
+                "task_status": "succeed",
+                "task_result": {"videos": [{"url": f"https://files.example/files/{made}.png"}]},
+            }
+        },
+    ),
     (r"POST eu.api.openai.com/v1/chat/completions", lose),
     (
         r"GET eu.api.openai.com/v1/chat/completions",
@@ -340,11 +349,11 @@ class Regions(testcase.TestCase):
             processes.wait(lambda: not rig.keepers(), "the instance to collect the clips")
         self.assertEqual(
             {(seen.method, seen.host, seen.key) for seen in vendors.seen},
-            {("GET", "files.example", "-"), ("POST", "api-beijing.klingai.com", "regional")}
+            {("GET", "files.example", "-")}
             | {
                 (method, host, "regional")
                 for method in ("POST", "GET")
-                for host in ("eu.api.openai.com", "dashscope.aliyuncs.com")
+                for host in ("eu.api.openai.com", "dashscope.aliyuncs.com", "api-beijing.klingai.com")
             },
         )
         self.assertEqual(charges("tag-region"), [1] * 3)

@@ -269,6 +269,14 @@ BEGIN
 	END IF;
 END $$;
 
+-- Whether a task is parked with a file on a host that is not allowed.  Its caller may
+-- download from there, and so gets the result.
+CREATE OR REPLACE FUNCTION payonce.call_has_foreign_file(p_status text, p_files jsonb)
+RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
+	SELECT p_status = 'OUTCOME_UNKNOWN'
+	   AND (p_files @> '[{"lost": "host not allowed"}]') IS TRUE
+$$;
+
 -- The poll: the state of these calls' tasks.  p_is_waiting is false if the client
 -- asks by task number.  For a waiting caller, a call that was canceled as blocked
 -- has the form in which gateways of all releases expect a refusal: PENDING, with
@@ -311,8 +319,7 @@ BEGIN
 	   AND CASE WHEN p_is_waiting AND EXISTS (SELECT FROM payonce.recheck r WHERE r.is_open)
 		THEN NOT payonce.is_rechecking(t.id) ELSE true END
 	LOOP
-		-- The caller may download from a host that payonce may not, so it gets the result.
-		IF status = 'OUTCOME_UNKNOWN' AND files::jsonb @? '$[*] ? (@.lost == "host not allowed")' THEN
+		IF payonce.call_has_foreign_file(status, files::jsonb) THEN
 			status := 'SUCCEEDED';
 		ELSIF status = 'CANCELED' THEN
 			v_refusal := payonce.call_refusal(reason);

@@ -379,9 +379,10 @@ AS $$
 DECLARE
 	v	record;
 BEGIN
-	SELECT t.id, t.status, t.finished_at INTO v FROM payonce.generation_task t
-	 WHERE t.dedupe_key = p_key;
-	IF FOUND AND v.finished_at IS NULL THEN
+	SELECT t.id, t.status, t.finished_at IS NOT NULL
+	    OR payonce.call_has_foreign_file(t.status::text, t.result->'artifacts') AS has_response
+	  INTO v FROM payonce.generation_task t WHERE t.dedupe_key = p_key;
+	IF FOUND AND NOT v.has_response THEN
 		RAISE 'task % %, so --replay-only has no response for this request.', v.id,
 		    CASE v.status WHEN 'OUTCOME_UNKNOWN' THEN 'is parked'
 		    ELSE 'has not ended' END USING ERRCODE = 'PO424';

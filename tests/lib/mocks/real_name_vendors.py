@@ -43,7 +43,8 @@ KEYS = {name: f"made-up-{name.lower()}" for name in HOSTS}
 OPEN_HOSTS = ["v3.fal.media", "replicate.delivery", "files.example", "other.example", "ours.openai.azure.com"]
 OPEN_HOSTS += ["sts.speech.example", "tts.speech.example", "queue.example"]
 REGIONS = ["api-beijing.klingai.com", "eu.api.openai.com", "dashscope-intl.aliyuncs.com", "dashscope.aliyuncs.com"]
-NAMES = " ".join(HOSTS.values()).split() + OPEN_HOSTS + REGIONS
+R2 = "ai-gateway-outputs.0123.r2.cloudflarestorage.com"
+NAMES = " ".join(HOSTS.values()).split() + OPEN_HOSTS + REGIONS + [R2]
 PNG = b"\x89PNG\r\n\x1a\n"
 # The prices of a million input and output tokens, and the longest output.  GPT Image's is that of high quality.
 TOKEN_PRICES = {
@@ -125,7 +126,7 @@ class Api(Handler):
     def recall(self, respond, groups):
         """Each vendor has its own response for a job that it has forgotten."""
         made = (re.findall(r"gen\d+x", self.path) or [None])[0]
-        if made not in self.server.forgotten or respond is Api.download:
+        if made not in self.server.forgotten or respond.__name__ == "download":
             return respond(self, *groups)
         if self.host == "api.replicate.com":
             return respond(self, *groups) | {"output": None, "data_removed": True}

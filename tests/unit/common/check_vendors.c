@@ -279,6 +279,46 @@ START_TEST(test_too_many_files_are_not_dropped_silently)
 }
 END_TEST
 
+#define SIGNED	"\"https://files.example/1?X-Amz-Signature=0\""
+
+START_TEST(test_signed_links)
+{
+	static const struct {
+		const char	*output, *input;
+		bool		 is_file;
+	} cases[] = {
+		{ SIGNED, "{}", true },
+		{ "{\"mask\":[" SIGNED "]}", "{}", true },
+		{ "\"https://a.example/1?sv=1&sig=2\"", "{}", true },
+		{ "\"https://a.example/1?Policy=1&Signature=2\"", "{}", true },
+		{ "\"https://a.example/signature=1?page=2\"", "{}", false },
+		{ "\"https://a.example/1?Signature=2 has it\"", "{}", false },
+		{ "[\"See \"," SIGNED "]", "{}", false },
+		{ "{\"text\":" SIGNED "}", "{}", false },
+		{ SIGNED, "{\"image\":" SIGNED "}", false },
+		{ "\"https://replicate.delivery/1?Signature=2\"",
+		    "[\"https://replicate.delivery/1?Signature=2\"]", true }
+	};
+	struct conf *conf = tool_conf("");
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+		const struct task_context task = { .input = cases[i].input,
+		    .input_len = strlen(cases[i].input) };
+		char *saved = mem_printf("{\"output\":{\"output\":%s}}",
+		    cases[i].output);
+		struct poll_verdict v = { 0 };
+
+		ck_assert_int_eq(provider_read_saved(tool_provider(conf,
+		    "replicate"), &task, saved, strlen(saved), &v), 0);
+		ck_assert_msg(cases[i].is_file == (v.nartifacts > 0 &&
+		    strcmp(v.artifacts[0].encoding, "url") == 0), "%s", saved);
+		poll_verdict_done(&v);
+		mem_free(saved);
+	}
+	conf_free(&conf);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -290,6 +330,7 @@ main(void)
 	tcase_add_loop_test(tc, test_vendor, 0, (int)nvendors);
 	tcase_add_test(tc, test_own_provider_wins);
 	tcase_add_test(tc, test_too_many_files_are_not_dropped_silently);
+	tcase_add_test(tc, test_signed_links);
 	suite_add_tcase(s, tc);
 	rc = suite_run(s);
 	vendor_free(vendors, nvendors);
