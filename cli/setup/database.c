@@ -5,9 +5,11 @@
 
 #include <string.h>
 
+#include "cli/password.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/statedir/installation.h"
 #include "sql/connect.h"
 #include "sql/migrate.h"
 #include "sql/remedy.h"
@@ -79,6 +81,68 @@ service_can(struct setup *s)
 	s->why = term_clean(db != NULL ? PQerrorMessage(db) : "");
 	return PQstatus(db) == CONNECTION_OK && is_so(s->cli, ready_sql,
 	    s->version);
+}
+
+/* A string's password or passfile may be readable only by root. */
+static bool
+has_installation(struct setup *s, const char *id)
+{
+	static const char	 sql[] =
+	    "SELECT payonce.installation() = $1 AS ready";
+
+	connect_to(s, s->user, NULL, NULL);
+	if (PQstatus(s->cli->db) != CONNECTION_OK)
+		connect_to(s, NULL, NULL, NULL);
+	return PQstatus(s->cli->db) == CONNECTION_OK && is_so(s->cli, sql, id);
+}
+
+/* False if the configured database cannot be asked. */
+static bool
+has_no_tasks(const struct setup *s)
+{
+	const struct setup	 old = { .cli = s->cli, .conf = s->conf };
+
+	connect_to(&old, s->user, NULL, NULL);
+	return PQstatus(s->cli->db) == CONNECTION_OK && is_so(s->cli, "SELECT "
+	    "NOT EXISTS (SELECT FROM payonce.generation_task LIMIT $1) AS "
+	    "ready", "1");
+}
+
+/* It is not wrapped, so that it can be pasted.  A password is never shown. */
+static void
+print_return(const struct setup *s)
+{
+	char	*command = advice_command(s->cli);
+	char	*line = mem_printf("database = \"%s\"", s->conf->database);
+	char	*quoted = words_quote(s->conf->database);
+
+	if (command != NULL && line != NULL && quoted != NULL &&
+	    !password_is_in(line, strlen(line)))
+		(void)printf("      to return to it: %s setup %s --database "
+		    "%s\n", command, s->provider, quoted);
+	mem_free(command);
+	mem_free(line);
+	mem_free(quoted);
+}
+
+void
+warn_of_move(struct setup *s)
+{
+	char	 id[INSTALLATION_ID_SIZE];
+
+	if (s->database == NULL || strcmp(s->database, s->conf->database) == 0)
+		return;
+	/* The service has never run. */
+	if (installation_read(s->conf->state_dir, id) == NULL)
+		return;
+	if (has_no_tasks(s) || has_installation(s, id))
+		return;
+	doctor_say(&s->says, HEALTH_WARN, "database", NULL, "this service has "
+	    "used another database, and its tasks, decisions and spending stay "
+	    "there. In the new one a repeated order may be bought again, and "
+	    "decided tasks may come back parked");
+	if (!s->cli->is_json && !s->is_dry)
+		print_return(s);
 }
 
 /* Not by db_query(), which opens a transaction: CREATE DATABASE wants none. */

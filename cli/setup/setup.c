@@ -51,6 +51,7 @@ set_up(struct setup *s)
 	if (s->database == NULL && !s->is_dry && !service_can(s))
 		s->database = ask(s, 2, RPP_ECHO_ON, "database",
 		    s->conf->database);
+	warn_of_move(s);
 	if ((rc = read_key(s)) != 0)
 		return rc;
 	if (!s->is_dry && !s->conf->has_resend)

@@ -86,6 +86,7 @@ int		 configure(struct setup *);
 
 /* database.c */
 bool		 service_can(struct setup *);
+void		 warn_of_move(struct setup *);
 int		 make_database(struct setup *);
 
 /* key.c */

@@ -272,6 +272,21 @@ for answer in '':0 yes:1; do
 	is 'the decisions' "$(grep -c '^unknown { by = ' "$conf")" "${answer#*:}"
 done
 
+# --- a move to another database ---------------------------------------------------------
+setup 0 fal --database "dbname=payonce host=$pg" </dev/null
+is 'the warnings about another spelling' "$(grep -c 'another database' "$dir/out")" 0
+for dry in --dry-run ''; do
+	setup 0 fal --database "host=$pg dbname=shop" $dry </dev/null
+	out '^warn  database .*has used another database'
+done
+back=$(sed -n 's/.*to return to it: //p' "$dir/out")
+for _ in 1 2; do
+	eval "setup 0 ${back#* setup }" </dev/null
+	out '^ok    database .*payonce, schema'
+	"$bin" -c "$conf" ready >"$dir/out" 2>&1
+	is 'the status of ready after the return' $? 0
+done
+
 # --- a managed PostgreSQL: one login, which owns one database ---------------------------
 sh "$init" stop >/dev/null
 there=127.$(($$ / 62500 % 250 + 1)).$(($$ / 250 % 250 + 1)).$(($$ % 250 + 1))
