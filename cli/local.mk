@@ -222,6 +222,7 @@ libcli_a_SOURCES = \
 	cli/run/watcher.c \
 	cli/sandbox/demo.c \
 	cli/sandbox/files.c \
+	cli/sandbox/own_kinds.c \
 	cli/sandbox/sandbox.c \
 	cli/sandbox/sandbox.h \
 	cli/setup/choose.c \

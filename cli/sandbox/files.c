@@ -4,12 +4,44 @@
  * payonce.conf is written anew at each start, because ports and the places
  * of programs may have changed; everything else under the folder is kept.
  */
+#include "cli/instance/instance.h"
+#include "cli/instance/keeper/conf_plan.h"
 #include "cli/sandbox/sandbox.h"
 #include "common/buf.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 
-enum { CONF_MAX = 65536 };
+enum { CONF_MAX = 4 << 20 };
+
+static const struct {
+	const char	*name, *keys;
+} kinds[] = {
+	{ "image", "provider = fal        model = \"fal-ai/flux/dev\"    "
+	    "estimate = \"0.03\"   concurrency = 4" },
+	{ "clip", "provider = fal        model = \"fal-ai/veo3\"        "
+	    "estimate = \"0.50\"   concurrency = 3" },
+	{ "speech", "provider = replicate  model = \"minimax/speech-02\"  "
+	    "estimate = \"0.015\"  concurrency = 2" },
+	{ "picture", "provider = openai_image  "
+	    "model = \"gpt-image-2.6-flare\"  models = {'gpt-image-*'}  "
+	    "estimate = \"0.04\"  concurrency = 4" },
+	{ "edit", "provider = openai_edit  "
+	    "model = \"gpt-image-2.6-flare\"  models = {'gpt-image-*'}  "
+	    "estimate = \"0.04\"  concurrency = 4" },
+	{ "chat", "provider = openai_chat  model = \"gpt-5.4-mini\"  "
+	    "models = {'*'}  concurrency = 64" },
+	{ "responses", "provider = openai  model = \"gpt-5.4-mini\"  "
+	    "models = {'*'}  concurrency = 64" }
+};
+
+/* A kind of the settings replaces the sandbox's own. */
+static bool
+has_kind(struct buf *b, const char *name)
+{
+	size_t	 body;
+
+	return settings_find_section(buf_text(b), "kind", name, &body) == 0;
+}
 
 /* Sends the shipped provider file to the mock: these keys win over its own. */
 static void
@@ -27,12 +59,14 @@ conf_provider(int port, struct buf *b, const char *name,
 }
 
 static int
-conf_head(struct site *s, struct buf *b)
+conf_head(struct site *s, const char *given, struct buf *b)
 {
 	char	*settings = directory_read(s, "settings.conf");
 
 	/* A system without seccomp needs a line there. */
-	if (settings != NULL)
+	if (given != NULL)
+		(void)buf_printf(b, "%s\n", given);
+	else if (settings != NULL)
 		(void)buf_printf(b, "%s\n", settings);
 	mem_free(settings);
 	if (directory_write(s, "secrets/fal", "sandbox") != 0 ||
@@ -49,7 +83,7 @@ conf_head(struct site *s, struct buf *b)
 }
 
 int
-files_write_conf(struct site *s, int port)
+files_write_conf(struct site *s, int port, const char *settings)
 {
 	const struct place	*p = &s->place;
 	static const char	 cost[] =
@@ -60,7 +94,7 @@ files_write_conf(struct site *s, int port)
 	int			 rc;
 
 	buf_init(&b, CONF_MAX);
-	rc = conf_head(s, &b);
+	rc = conf_head(s, settings, &b);
 	/* These have a host of their own at fal. */
 	more = mem_printf("%s\tupload { url = 'http://127.0.0.1:%d/prepare/"
 	    "upload' }\n\tquote { url = 'http://127.0.0.1:%d/prepare/quote' "
@@ -74,27 +108,12 @@ files_write_conf(struct site *s, int port)
 	conf_provider(port, &b, "openai_image", "openai/v1", "Bearer", "");
 	conf_provider(port, &b, "openai_chat", "openai/v1", "Bearer", batch);
 	conf_provider(port, &b, "openai", "openai/v1", "Bearer", batch);
-	(void)buf_puts(&b, "\n"
-	    "kind image  { provider = fal        "
-	    "model = \"fal-ai/flux/dev\"    "
-	    "estimate = \"0.03\"   concurrency = 4 }\n"
-	    "kind clip   { provider = fal        "
-	    "model = \"fal-ai/veo3\"        "
-	    "estimate = \"0.50\"   concurrency = 3 }\n"
-	    "kind speech { provider = replicate  "
-	    "model = \"minimax/speech-02\"  "
-	    "estimate = \"0.015\"  concurrency = 2 }\n"
-	    "kind picture { provider = openai_image  "
-	    "model = \"gpt-image-2.6-flare\"  models = {'gpt-image-*'}  "
-	    "estimate = \"0.04\"  concurrency = 4 }\n"
-	    "kind edit   { provider = openai_edit  "
-	    "model = \"gpt-image-2.6-flare\"  models = {'gpt-image-*'}  "
-	    "estimate = \"0.04\"  concurrency = 4 }\n"
-	    "kind chat   { provider = openai_chat  model = \"gpt-5.4-mini\"  "
-	    "models = {'*'}  concurrency = 64 }\n"
-	    "kind responses { provider = openai  model = \"gpt-5.4-mini\"  "
-	    "models = {'*'}  concurrency = 64 }\n");
-	if (p->render != NULL)
+	(void)buf_putc(&b, '\n');
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+		if (!has_kind(&b, kinds[i].name))
+			(void)buf_printf(&b, "kind %-6s { %s }\n",
+			    kinds[i].name, kinds[i].keys);
+	if (p->render != NULL && !has_kind(&b, "render"))
 		(void)buf_printf(&b, "kind render { command = {\"%s\"}  "
 		    "concurrency = 1  timeout = 600 "
 		    "max_requeues = 50 }\n", p->render);

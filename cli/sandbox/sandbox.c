@@ -94,8 +94,39 @@ wait_former(struct site *s)
 	return 0;
 }
 
+/*
+ * The login has the name of our schema, so by default an application's tables
+ * would be created there.  An older sandbox may have such tables already.
+ */
 static int
-start_all(struct site *s, const char *dir, int port)
+use_public_schema(struct site *s)
+{
+	PGresult	*res;
+
+	if (has_port(s))
+		return 0;
+	res = db_query(s->cli, "ALTER ROLE payonce SET search_path = public",
+	    0, NULL);
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	PQclear(res);
+	return 0;
+}
+
+static int
+write_conf(struct site *s, const struct sandbox_settings *own)
+{
+	const int	 port = read_port(s);
+	const int	 rc = files_write_conf(s, port, own->text);
+
+	if (rc != 0 || own->path == NULL)
+		return rc;
+	return own_kinds_prepare(s, port, own->path);
+}
+
+static int
+start_all(struct site *s, const char *dir, int port,
+    const struct sandbox_settings *own)
 {
 	struct lack	 lack;
 	int		 rc;
@@ -111,10 +142,11 @@ start_all(struct site *s, const char *dir, int port)
 	if (s->is_taken)
 		cli_fail(s->cli, "stop it (Ctrl-C there), or use another "
 		    "directory", "another sandbox runs in %s", s->dir);
-	if (rc != 0 || (rc = needs_seccomp(s, NULL, NULL)) != 0 ||
+	if (rc != 0 || (rc = needs_seccomp(s, own->text, own->path)) != 0 ||
 	    (rc = postgres_start(s)) != 0 ||
+	    (rc = use_public_schema(s)) != 0 ||
 	    (rc = start_mock(s, port)) != 0 ||
-	    (rc = files_write_conf(s, read_port(s))) != 0 ||
+	    (rc = write_conf(s, own)) != 0 ||
 	    (rc = wait_former(s)) != 0)
 		return rc;
 	return site_start_supervisor(s);
@@ -187,6 +219,7 @@ cmd_sandbox(struct cli *cli, int argc, char **argv)
 {
 	struct site	 s = site_new(cli);
 	struct instance	 real = { .provider = NULL };
+	struct sandbox_settings own = { .path = NULL };
 	const char	*tasks_text = NULL, *port_text = NULL;
 	const struct opt opts[] = {
 		OPT("tasks", "N", &tasks_text, NULL),
@@ -203,8 +236,13 @@ cmd_sandbox(struct cli *cli, int argc, char **argv)
 	if ((rc = opts_parse(cli, argc, argv, opts, sizeof(opts) /
 	    sizeof(opts[0]), 1, 1)) < 0)
 		return opts_status(rc);
-	if (real.provider == NULL && instance_has_options(&real))
-		return cli_usage(cli, INSTANCE_NEEDED);
+	if (real.provider == NULL) {
+		own.path = real.settings;
+		real.settings = NULL;
+		if (instance_has_options(&real))
+			return cli_usage(cli, "--key-file, --estimate and "
+			    "--concurrency need --real-money");
+	}
 	if (real.provider != NULL && s.is_quiet)
 		return cli_usage(cli, "--demo runs only against the mock");
 	real.state = argv[0];
@@ -218,7 +256,12 @@ cmd_sandbox(struct cli *cli, int argc, char **argv)
 	if (port > 65535 || tasks > 10000)
 		return cli_usage(cli, "--port is at most 65535, --tasks at "
 		    "most 10000");
-	if ((rc = start_all(&s, argv[0], (int)port)) == 0) {
+	/* Root may be the only reader, and the sandbox changes its user. */
+	rc = own_kinds_read(cli, &own);
+	if (rc == 0)
+		rc = start_all(&s, argv[0], (int)port, &own);
+	mem_free(own.text);
+	if (rc == 0) {
 		if (s.is_quiet) {
 			rc = run_demo(&s, tasks);
 		} else {
