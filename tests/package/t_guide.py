@@ -171,6 +171,7 @@ def main():
     console.enter_id(task, "job_11")
     processes.wait(has(11, "SUCCEEDED"), "the speech")
     follow("catalog")
+    follow("--dry-run")
     assert not blocks
     # `try` has bought the first picture, which is in no table.
     assert len(vendor.bill) == 11

@@ -1,4 +1,4 @@
-"""The provider file of doc/OWN-API.md without the packages: `try`, slots, and request ids in the console."""
+"""The provider file of doc/OWN-API.md without the packages: `try`, ordinary events, slots, and request ids."""
 
 import json
 import re
@@ -80,6 +80,54 @@ class Try(Case):
                 self.assertEqual(self.attempt("--key")[0], 0)
 
 
+class Events(Case):
+    def setUp(self):
+        super().setUp()
+        # The tests share a database, and each vendor gives the same request ids.
+        name = self.host.name
+        self.host.write_secret(name, acme.KEY)
+        self.host.configure(f"""{self.provider.replace("acme", name)}
+            kind still {{ provider = {name}  model = sketch }}
+            kind scene {{ provider = {name}  model = motion  concurrency = 4 }}""")
+        self.host.start()
+
+    def order(self, **given):
+        return site.db.execute("SELECT payonce.enqueue('scene', %s)", given)
+
+    def await_row(self, task, condition="coalesce(finished_at, parked_at) IS NOT NULL"):
+        query = f"SELECT status, cost_actual FROM payonce.generation_task WHERE id = %s AND {condition}"
+        return tuple(processes.wait(lambda: site.db.rows(query, task), condition)[0].values())
+
+    def test_failures_a_cancel_and_the_price(self):
+        for task in self.order(prompt="FILTER"), self.order(prompt="REJECT"):
+            self.assertEqual(self.await_row(task), ("FAILED", 0))
+
+        self.vendor.is_slow = True
+        task = self.order()
+        self.await_row(task, "progress = 0.4::real")
+        site.db.execute("SELECT payonce.cancel(%s)", task)
+        self.assertEqual(self.await_row(task), ("CANCELED", 0.2))
+
+        self.vendor.is_slow = False
+        for task in [self.order(prompt="a fox") for _ in range(3)]:
+            self.await_row(task)
+        self.host.payonce("reload")
+        self.assertIn("about $1.10", self.host.payonce("enqueue", "scene", '{"seconds": 10}', "--dry-run")[1])
+        self.assertEqual(self.await_row(self.order(seconds=10)), ("SUCCEEDED", 1.1))
+
+    def test_a_redo_after_the_link_has_expired(self):
+        for take in 1, 2:
+            scene = {"kind": "scene", "try": take, "input": {"image": {"from": "still", "as": "url"}}}
+            site.db.execute(
+                "SELECT payonce.enqueue_job(%s, 'film')", {"steps": {"still": {"kind": "still"}, "scene": scene}}
+            )
+            task = site.db.execute("SELECT task_id FROM payonce.job_task WHERE name = 'scene'")
+            self.assertEqual(self.await_row(task), ("SUCCEEDED", 0.55))
+            self.vendor.has_expired = True
+            site.db.execute("UPDATE payonce.generation_task SET fetch_before = fetch_before - interval '1 hour'")
+        self.assertEqual([job["model"] for job in self.vendor.bill], ["sketch", "motion", "motion"])
+
+
 class Service(Case):
     def test_a_mistyped_id_is_corrected(self):
         def slots():
@@ -129,7 +177,8 @@ class Service(Case):
         console.enter_id(task, "job_1")
         processes.wait(lambda: "Nothing waits for you" in console.page(), "a good poll")
         self.assertEqual(
-            [site.db.execute("SELECT status FROM payonce.generation_task"), len(self.vendor.bill)], ["SUBMITTED", 1]
+            [site.db.execute("SELECT status FROM payonce.generation_task WHERE id = %s", task), len(self.vendor.bill)],
+            ["SUBMITTED", 1],
         )
 
     def test_a_removed_socket_is_not_taken_for_a_stopped_daemon(self):

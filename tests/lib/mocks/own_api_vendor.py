@@ -22,11 +22,24 @@ class Acme(Scripted):
     def __init__(self):
         super().__init__(self.answer)
         self.bill, self.files, self.is_slow = [], {}, False
+        self.canceled, self.has_expired = set(), False
         self.gate, self.lock = threading.Event(), threading.Lock()
         self.gate.set()
 
     def guide(self):
         return GUIDE.read_text().replace("https://api.acme.example", self.url)
+
+    def state(self, name, job):
+        if name in self.canceled:
+            return {"status": "canceled", "billed_cents": 20}
+        if self.is_slow:
+            return {"status": "running", "percent": 40}
+        if job.get("prompt") == "FILTER":
+            return {"status": "failed", "error": "content filter"}
+        if self.has_expired and job.get("image", "").startswith(self.url):
+            return {"status": "failed", "error": "the image's link has expired"}
+        cents = MODELS[job["model"]][1] * job.get("seconds", 5) // 5
+        return {"status": "ready", "url": f"{self.url}/files/{name}", "billed_cents": cents}
 
     def answer(self, request):
         _, path, *rest = request.path.split("/")
@@ -38,17 +51,19 @@ class Acme(Scripted):
             status, body = 401, {"error": "unknown key"}
         elif path == "quotes":
             body = {"cents": MODELS[json.loads(request.body)["model"]][0]}
+        elif request.method == "POST" and b"REJECT" in request.body:
+            status, body = 422, {"error": "the prompt is too long"}
         elif request.method == "POST":
             with self.lock:
                 self.bill.append(json.loads(request.body))
                 body = {"id": f"job_{len(self.bill)}"}
             self.gate.wait()
+        elif job and request.method == "DELETE" and not self.is_slow:
+            status = 409
         elif job:
-            body = (
-                {"status": "running"}
-                if self.is_slow
-                else {"status": "ready", "url": f"{self.url}/files/{rest[0]}", "billed_cents": MODELS[job["model"]][1]}
-            )
+            if request.method == "DELETE":
+                self.canceled.add(rest[0])
+            body = self.state(rest[0], job)
         elif path != "account":
             status, body = 404, {"error": "no such <b>job</b>"}
         return status, {"Content-Type": "application/json"}, body
