@@ -117,11 +117,13 @@ dist_examples_DATA = etc/examples/film.json \
 studiodir = $(examplesdir)/studio
 dist_studio_SCRIPTS = etc/examples/studio/try
 dist_studio_DATA = \
+	etc/examples/studio/films.test.ts \
 	etc/examples/studio/films.ts \
 	etc/examples/studio/package.json \
 	etc/examples/studio/page.ts \
 	etc/examples/studio/schema.sql \
-	etc/examples/studio/server.ts
+	etc/examples/studio/server.ts \
+	etc/examples/studio/test.conf
 
 # The installed files that a private instance needs, for cli/place.c: their mode,
 # their name in its copy, and their path from the build directory.

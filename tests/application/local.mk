@@ -1,5 +1,7 @@
 # tests/application: the example studio, and the page that follows it
-CI_TESTS += tests/application/t_service.sh
-FULL_TESTS += tests/application/t_studio.mjs
+CI_TESTS += tests/application/t_service.sh tests/application/t_developer.sh
+FULL_TESTS += tests/application/t_studio.mjs tests/application/t_charges.mjs
 EXTRA_DIST += tests/application/manual.mjs tests/application/studio.mjs \
+	tests/application/orders.ts tests/application/t_charges.mjs \
+	tests/application/t_developer.sh \
 	tests/application/t_service.sh tests/application/t_studio.mjs

@@ -1,6 +1,9 @@
 // studio.mjs - a customer of the example application, in Chromium.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { open } from "../lib/chromium.mjs";
 
@@ -27,6 +30,39 @@ export const addressIn = (log) => eventually(() =>
 
 export const charges = (ledger) => readFileSync(ledger, "utf8").split("\n").filter(Boolean)
     .map((line) => JSON.parse(line)).filter((row) => Number(row.charged) > 0);
+
+// The studio and its sandbox, in a new directory.  start() returns the studio's address.
+export function sandbox() {
+	const top = mkdtempSync(`${tmpdir()}/payonce-studio.`), dir = `${top}/s`;
+	let studio, ended;
+
+	async function stop() {
+		studio?.kill();
+		await ended;
+	}
+
+	chmodSync(top, 0o755);
+	return {
+		top, dir, stop,
+		sql: (query) => execFileSync("psql", ["-XqAt", "-h", `${dir}/run`, "-p", "5432", "-U", "payonce",
+		    "-c", query]).toString().trim(),
+		payonce: (...words) => execFileSync("./payonce", ["-c", `${dir}/payonce.conf`, ...words]).toString(),
+		bill: () => charges(`${dir}/ledger.jsonl`).reduce((sum, row) => sum + Number(row.charged), 0).toFixed(3),
+		start() {
+			let log = "";
+
+			studio = spawn(`${process.env.srcdir}/etc/examples/studio/try`, [dir], { stdio: ["ignore", "pipe", "inherit"],
+			    env: { ...process.env, PORT: "0", PATH: `${process.cwd()}:${process.env.PATH}` } });
+			ended = once(studio, "exit");
+			studio.stdout.on("data", (bytes) => log += bytes);
+			return addressIn(() => log);
+		},
+		async remove() {
+			await stop();
+			rmSync(top, { recursive: true, maxRetries: 5 });
+		}
+	};
+}
 
 export async function customer(url, profile) {
 	const page = await open("chromium", profile);

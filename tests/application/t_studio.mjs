@@ -3,30 +3,14 @@
 //
 // usage: t_studio.mjs [PICTURE]     also writes doc/studio.png's picture there
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { once } from "node:events";
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { addressIn, charges, customer, DECIDERS, eventually, EXPIRE, manual } from "./studio.mjs";
+import { existsSync, readFileSync } from "node:fs";
+import { customer, DECIDERS, eventually, EXPIRE, manual, sandbox } from "./studio.mjs";
 
-const top = mkdtempSync(`${tmpdir()}/payonce-studio.`), dir = `${top}/s`;
-const sql = (query) => execFileSync("psql", ["-XqAt", "-h", `${dir}/run`, "-p", "5432", "-U", "payonce",
-    "-c", query]).toString().trim();
-const bill = () => charges(`${dir}/ledger.jsonl`).reduce((sum, row) => sum + Number(row.charged), 0).toFixed(3);
-let studio, ended, ann;
+const { top, dir, sql, bill, start, stop, remove } = sandbox();
+let ann;
 
-function start() {
-	let log = "";
-
-	studio = spawn(`${process.env.srcdir}/etc/examples/studio/try`, [dir], { stdio: ["ignore", "pipe", "inherit"],
-	    env: { ...process.env, PORT: "0", PATH: `${process.cwd()}:${process.env.PATH}` } });
-	ended = once(studio, "exit");
-	studio.stdout.on("data", (bytes) => log += bytes);
-	return addressIn(() => log);
-}
-
-chmodSync(top, 0o755);
 try {
 	const url = await start();
 	const post = async (path, fields, headers) => (await fetch(url + path,
@@ -72,8 +56,7 @@ try {
 	assert.equal(await post("order", { film: randomUUID() }), 400);
 	assert.deepEqual(ann.complaints, []);
 
-	studio.kill();
-	await ended;
+	await stop();
 	assert.ok(!existsSync(`${dir}/run/.s.PGSQL.5432`));
 	await ann.visit(await start());
 	await ann.sees("body", /\$0\.365 left[^]*A heron at dawn/);
@@ -126,7 +109,5 @@ try {
 	})()`);
 } finally {
 	await ann?.close();
-	studio.kill();
-	await ended;
-	rmSync(top, { recursive: true, maxRetries: 5 });
+	await remove();
 }

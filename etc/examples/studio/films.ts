@@ -6,17 +6,17 @@ export type Offer = { cost: number | null; left: number | null; fits: boolean };
 export type Step = { id: number; step: string; status: string; progress: number | null; note: string | null };
 export type Parked = {
   id: number; attempt: number; step: string; explanation: string; at_risk: number | null;
-  can_recheck: boolean; is_rechecking: boolean; wait_until: string | null;
+  can_recheck: boolean; is_rechecking: boolean; wait_until: string | null; unwanted: string | null;
 };
 export type Steps = Record<string, { kind: string; input?: object; after?: string[]; try?: number }>;
 export type Film = {
-  id: string; scene: string; steps: Step[]; parked: Parked[];
+  id: string; scene: string; status: string; steps: Step[]; parked: Parked[];
   job: { steps: Steps } | null; prices: Record<string, number | null>;
-  spent: number; estimated: number; reserved: number; at_risk: number;
+  spent: number; estimated: number; reserved: number; at_risk: number; charged: number;
 };
 export class Refusal extends Error {}
 
-const pool = new Pool({ connectionString: process.env.DATABASE_URL });
+export const pool = new Pool({ connectionString: process.env.DATABASE_URL });
 pool.on("error", (error) => console.error(`database: ${error.message}`));
 
 // A step that refers to another's result waits for it.
@@ -32,6 +32,10 @@ export function jobOf({ scene, words, mock }: Wish): { steps: Steps } {
 // The paid steps that are bought when one is made again: itself, and those that use its result.
 export const remade: Record<string, string[]> = { still: ["still", "clip"], clip: ["clip"], voice: ["voice"] };
 
+// A step is worth making again only if the film can then be finished.
+export const canRemake = (step: string, status: string, done: string[]): boolean =>
+  status !== "RUNNING" && Object.keys(remade).every((name) => remade[step].includes(name) || done.includes(name));
+
 // A new customer may spend $20 a month.
 export async function signUp(customer: string): Promise<void> {
   await pool.query(`WITH new AS (INSERT INTO customer VALUES ($1) ON CONFLICT DO NOTHING RETURNING name)
@@ -43,13 +47,11 @@ export async function offer(customer: string, steps: Steps, db: Pool | PoolClien
   const { rows } = await db.query<Offer>(`
     SELECT cost::float, (budget - promised)::float AS "left",
            cost IS NOT NULL AND coalesce(cost <= budget - promised, true) AS fits
-      FROM (SELECT CASE WHEN count(e.cost) = count(*) THEN sum(e.cost) END AS cost
-              FROM jsonb_each($2::jsonb) s, payonce.estimate(s.value->>'kind', s.value->'input') e
-             WHERE s.key <> 'film') a,
+      FROM payonce.estimate_job($2) a,
            (SELECT min("left") AS budget FROM payonce.budget_status WHERE customer = $1) b,
            (SELECT coalesce(sum(e.cost), 0) AS promised
               FROM film f JOIN payonce.generation_task t USING (job_id), payonce.estimate(t.kind, t.input) e
-             WHERE f.customer = $1 AND t.status IN ('WAITING', 'PENDING')) c`, [customer, steps]);
+             WHERE f.customer = $1 AND t.status IN ('WAITING', 'PENDING')) c`, [customer, { steps }]);
   return rows[0];
 }
 
@@ -82,24 +84,40 @@ export const order = (customer: string, id: string, wish: Wish): Promise<void> =
 // The form has the number of the next try, so a second click orders nothing.
 export const again = (customer: string, id: string, step: string, next: number): Promise<void> =>
   transaction(customer, async (db) => {
-    const { rows: [film] } = await db.query<{ job: { steps: Steps }; is_open: boolean }>(`
-      SELECT job, EXISTS (SELECT FROM payonce.job_task t WHERE t.job_id = f.job_id
-                             AND t.status NOT IN ('SUCCEEDED', 'FAILED', 'CANCELED')) AS is_open
+    const { rows: [film] } = await db.query<{ job: { steps: Steps }; status: string; done: string[] }>(`
+      SELECT job, payonce.job_status(job_id) AS status,
+             ARRAY(SELECT name FROM payonce.job_task WHERE job_id = f.job_id AND status = 'SUCCEEDED') AS done
         FROM film f WHERE customer = $1 AND id = $2 AND job IS NOT NULL`, [customer, id]);
     if (!film || !Object.keys(remade).includes(step)) throw new Refusal("There is no such step.");
     const { steps } = film.job;
     if (next !== (steps[step].try ?? 1) + 1) return;
-    if (film.is_open) throw new Refusal("This film is still being made.");
+    if (!canRemake(step, film.status, film.done)) throw new Refusal("The film's other steps are not done.");
     if (!(await offer(customer, Object.fromEntries(remade[step].map((name) => [name, steps[name]])), db)).fits)
       throw new Refusal("This step does not fit your budget.");
     steps[step].try = next;
+    // In a sandbox, only the first clip loses its response.
+    if (remade[step].includes("clip")) steps.clip.input = { ...steps.clip.input, mock: undefined };
     await db.query("UPDATE film SET job = $2 WHERE id = $1", [id, film.job]);
     await db.query("SELECT payonce.enqueue_job($1, dedupe_key => $2, customer => $3)", [film.job, `film ${id}`, customer]);
   });
 
+export async function cancel(customer: string, id: string): Promise<void> {
+  await pool.query("SELECT payonce.cancel_job(job_id) FROM film WHERE customer = $1 AND id = $2", [customer, id]);
+}
+
+// Each billed attempt is charged once, however often this runs.  Estimates and amounts at risk are not bills.
+export async function charge(customer: string): Promise<void> {
+  await pool.query(`INSERT INTO charge (task_id, attempt, film_id, amount)
+    SELECT a.task_id, a.attempt, f.id, a.spent - a.estimated
+      FROM film f JOIN payonce.attempt_amounts a USING (job_id)
+     WHERE f.customer = $1 AND a.spent > a.estimated AND a.status NOT IN ('RUNNING', 'SUBMITTED')
+     ORDER BY a.task_id, a.attempt ON CONFLICT DO NOTHING`, [customer]);
+}
+
 export async function list(customer: string): Promise<Film[]> {
   const { rows } = await pool.query<Film>(`
-    SELECT f.id, f.scene, f.job, money.*,
+    SELECT f.id, f.scene, f.job, payonce.job_status(f.job_id) AS status, money.*,
+      (SELECT coalesce(sum(amount), 0)::float FROM charge WHERE film_id = f.id) AS charged,
       (SELECT json_object_agg(s.key, e.cost) FROM jsonb_each(f.job->'steps') s,
               payonce.estimate(s.value->>'kind', s.value->'input') e) AS prices,
       (SELECT coalesce(json_agg(s), '[]') FROM (
@@ -108,7 +126,7 @@ export async function list(customer: string): Promise<Film[]> {
           LEFT JOIN payonce.kind_status k ON k.kind = t.kind AND t.status = 'PENDING'
          WHERE j.job_id = f.job_id ORDER BY t.id) s) AS steps,
       (SELECT coalesce(json_agg(p), '[]') FROM (
-        SELECT id, attempt, step, explanation, at_risk, can_recheck, payonce.is_rechecking(id),
+        SELECT id, attempt, step, explanation, at_risk, unwanted, can_recheck, payonce.is_rechecking(id),
                CASE WHEN requeue_at > now() THEN to_char(requeue_at, 'HH24:MI:SS TZ') END AS wait_until
           FROM payonce.parked WHERE job_id = f.job_id ORDER BY id) p) AS parked
       FROM film f, LATERAL (
@@ -120,10 +138,10 @@ export async function list(customer: string): Promise<Film[]> {
 }
 
 // The role payonce_decider covers all customers, so the query checks the owner.  It checks the
-// attempt too, or an old page could buy a task that has been parked a second time.
+// attempt too, or an old page could buy a task that has been parked a second time, canceled or replaced.
 export async function decide(customer: string, task: string, attempt: string, action: string,
     actor: string): Promise<void> {
-  const parked = "FROM payonce.parked WHERE customer = $1 AND id = $2 AND attempt = $3";
+  const parked = "FROM payonce.parked WHERE customer = $1 AND id = $2 AND attempt = $3 AND unwanted IS NULL";
   if (action === "recheck")
     await pool.query(`SELECT payonce.request_rechecks(ARRAY[id]) ${parked}`, [customer, task, attempt]);
   else if (action === "requeue" || action === "failed")

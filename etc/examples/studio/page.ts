@@ -1,13 +1,13 @@
 // page.ts - the studio's one page.
 import { randomUUID } from "node:crypto";
-import { remade, type Film, type Offer, type Parked, type Step, type Wish } from "./films";
+import { canRemake, remade, type Film, type Offer, type Parked, type Step, type Wish } from "./films";
 
 const escape = (text: string): string => text.replace(/[&<>"']/g, (c) => `&#${c.charCodeAt(0)};`);
 const usd = (amount: number | null): string => amount === null ? "an unknown amount" :
   amount.toLocaleString("en", { style: "currency", currency: "USD", maximumFractionDigits: amount < 1 ? 3 : 2 });
 const statuses: Record<string, string> = {
   WAITING: "waits for other steps", PENDING: "queued", RUNNING: "working", SUBMITTED: "generating",
-  SUCCEEDED: "done", FAILED: "failed", CANCELED: "canceled", OUTCOME_UNKNOWN: "needs your decision",
+  SUCCEEDED: "done", FAILED: "failed", CANCELED: "canceled", OUTCOME_UNKNOWN: "outcome not known",
 };
 
 function stepRow(s: Step): string {
@@ -19,6 +19,8 @@ function stepRow(s: Step): string {
 
 // The hidden first button keeps the Enter key from deciding.
 function decision(p: Parked): string {
+  if (p.unwanted)
+    return `<p class="unwanted">The ${p.unwanted} ${escape(p.step)} is not sent again. An operator checks whether it was billed.`;
   return `<form class="parked" method="post" action="/decide"><button hidden disabled></button>
     <p><b>The outcome of the ${escape(p.step)} is not known.</b> ${escape(p.explanation)} At risk: ${usd(p.at_risk)}.
     <p>An operator may be able to recover it for free: <code>payonce show ${p.id}</code>
@@ -33,8 +35,9 @@ function decision(p: Parked): string {
 
 function againForms(f: Film, left: number | null): string[] {
   const steps = f.job?.steps;
-  if (!steps || f.steps.some((s) => !["SUCCEEDED", "FAILED", "CANCELED"].includes(s.status))) return [];
-  return Object.entries(remade).map(([step, bought]) => {
+  if (!steps) return [];
+  const done = f.steps.filter((s) => s.status === "SUCCEEDED").map((s) => s.step);
+  return Object.entries(remade).filter(([step]) => canRemake(step, f.status, done)).map(([step, bought]) => {
     const price = bought.every((name) => f.prices[name] !== null) ?
       bought.reduce((sum, name) => sum + Number(f.prices[name]), 0) : null;
     return `<form class="again" method="post" action="/again"><input type="hidden" name="film" value="${f.id}">
@@ -42,6 +45,11 @@ function againForms(f: Film, left: number | null): string[] {
       <span><b>${step}</b>${bought.length > 1 ? `, and with it the ${bought[1]}` : ""}: about ${usd(price)}</span>
       <button name="step" value="${step}" ${price === null || price > (left ?? price) ? "disabled" : ""}>Make this step again</button></form>`;
   });
+}
+
+function cancelForm(f: Film): string {
+  const isOpen = f.status === "RUNNING" || f.parked.some((p) => !p.unwanted);
+  return isOpen ? `<form method="post" action="/cancel"><p><button name="film" value="${f.id}">Cancel</button></form>` : "";
 }
 
 // The task's number in the film's URL makes the browser load a new film.
@@ -53,6 +61,8 @@ function card(f: Film, left: number | null): string {
     <div id="steps-${f.id}">${film ? `<video controls src="/film?id=${f.id}&task=${film.id}"></video>` :
       `<table>${f.steps.map(stepRow).join("")}</table>`}</div>
     <p id="cost-${f.id}" class="cost">${usd(f.spent)} spent${rest.join("")}</p>
+    <p id="charged-${f.id}" class="charged">Charged to you: <b>${usd(f.charged)}</b></p>
+    <div id="cancel-${f.id}" class="cancel">${cancelForm(f)}</div>
     <div id="again-${f.id}">${againForms(f, left).join("")}</div>
     <div id="parked-${f.id}">${f.parked.map(decision).join("")}</div></article>`;
 }

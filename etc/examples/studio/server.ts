@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { DatabaseError } from "pg";
-import { again, decide, fileOf, jobOf, list, offer, order, Refusal, signUp, type Wish } from "./films";
+import { again, cancel, charge, decide, fileOf, jobOf, list, offer, order, Refusal, signUp, type Wish } from "./films";
 import { page } from "./page";
 
 const customer = process.env.CUSTOMER ?? "ann";
@@ -36,6 +36,7 @@ async function serve(request: IncomingMessage, response: ServerResponse): Promis
 
   switch (`${request.method} ${url.pathname}`) {
   case "GET /": {
+    await charge(customer);
     const html = page(customer, wish, await offer(customer, jobOf(wish).steps), await list(customer), isSandbox);
     return response.writeHead(200, { "Content-Type": "text/html", "Cache-Control": "no-store",
       "X-Frame-Options": "DENY" }).end(html);
@@ -45,6 +46,9 @@ async function serve(request: IncomingMessage, response: ServerResponse): Promis
     return response.writeHead(303, { Location: "/" }).end();
   case "POST /again":
     await again(customer, field("film"), field("step"), Number(field("try")));
+    return response.writeHead(303, { Location: "/" }).end();
+  case "POST /cancel":
+    await cancel(customer, field("film"));
     return response.writeHead(303, { Location: "/" }).end();
   case "POST /decide":
     await decide(customer, field("task"), field("attempt"), field("action"), field("actor"));

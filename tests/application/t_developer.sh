@@ -1,0 +1,41 @@
+#!/bin/sh
+# t_developer.sh - what an application's developer uses: generated types, the
+# sandbox with their own kinds and tables, and the studio's own test.
+set -u
+srcdir=${srcdir:-.}
+for program in openapi-typescript tsc esbuild; do
+	command -v $program >/dev/null ||
+		{ echo "SKIP: needs $program, see .ci/install"; exit 77; }
+done
+. "$srcdir/tests/lib/sandbox.sh"
+
+cp "$srcdir/tests/application/orders.ts" "$top"
+openapi-typescript "$srcdir/doc/openapi.json" -o "$top/payonce-api.ts" &&
+	(cd "$top" && tsc --noEmit --strict --module nodenext orders.ts)
+is 'the status of the compiler' $? 0
+
+up
+sql 'CREATE TABLE job (id int PRIMARY KEY); CREATE TABLE film (job int REFERENCES public.job)'
+is 'the status of a migration' $? 0
+down
+
+# refused SETTINGS MESSAGE
+refused()
+{
+	printf '%s\n' "$1" >"$top/own.conf"
+	timeout 60 "$bin" sandbox "$dir" --settings "$top/own.conf" >"$top/out" 2>&1
+	is "the status with $1" $? 1
+	grep -q "$2" "$top/out" || fail "no \"$2\""
+}
+own='kind own { provider = acme  model = m }'
+refused "provider bfl { base = 'http://127.0.0.1:1' }  kind own { provider = bfl  model = m }" \
+	'kind own would leave the sandbox'
+refused "provider acme { like = fal  submit { url = 'http://127.0.0.1:1/' } }  $own" submit.url
+refused "$own" 'payonce.conf:1: .*acme'
+
+cp -r "$srcdir/etc/examples/studio" "$top"
+(cd "$top/studio" && PATH=$build:$PATH PAYONCE_PG_BIN=$top/prepared-pg npm test)
+is "the status of the studio's test" $? 0
+
+echo "$checks checks, $failures failed"
+[ "$failures" = 0 ]
