@@ -64,7 +64,8 @@ check_lists(const struct cli *cli, const struct run_options *c)
 			    "/v1/vector_stores");
 	for (size_t i = 0; c->price[i] != NULL; i++)
 		if ((amount = strchr(c->price[i], '=')) == NULL ||
-		    !is_path(c->price[i], (size_t)(amount - c->price[i])) ||
+		    (strncmp(c->price[i], "/=", 2) != 0 &&
+		    !is_path(c->price[i], (size_t)(amount - c->price[i]))) ||
 		    !is_amount(amount + 1))
 			return cli_usage(cli, "--price takes a path and an "
 			    "amount in USD, such as /v1/batches=25");

@@ -9,7 +9,7 @@ import time
 import unittest
 from typing import Any
 
-from harness import run_rig
+from harness import processes, run_rig
 from harness.testcase import TestCase, need
 from mocks.server import Request, Scripted
 
@@ -41,6 +41,7 @@ class Vendor(Scripted):
     def __init__(self) -> None:
         super().__init__(None)
         self.gate, self.sent = threading.Event(), 0
+        self.gate.set()
         self.posts: list[tuple[int, Any]] = []
         self.get: tuple[int, Any] = 200, {}
 
@@ -48,6 +49,7 @@ class Vendor(Scripted):
         status, body = self.get
         if request.method == "POST":
             self.sent += 1
+            self.gate.wait()
             good = {
                 "id": "job_1234",
                 "usage": {"prompt_tokens": 10, "completion_tokens": 10},
@@ -103,6 +105,18 @@ class Endings(Case):
         self.assertRegex(self.go("for text in 'aabc': ask(text)"), "; 2 got no result\n$")
         vendor.posts = [error(429)]
         self.assertNotIn("no result", self.go("for text in 'aabc': ask(text)"))
+
+    def test_a_caller_that_gives_up(self) -> None:
+        vendor.gate.clear()
+        self.addCleanup(vendor.gate.set)
+        before = vendor.sent
+        run = self.start(
+            "import threading; threading.Thread(target=ask, args='a', daemon=True).start(); sys.stdin.read()"
+        )
+        processes.wait(lambda: vendor.sent > before, "the call")
+        self.assertRegex(run_rig.finish(run)[1], "; 1 got no result\n$")
+        vendor.gate.set()
+        self.assertNotIn("no result", self.go("ask('a')"))
 
     def test_a_retry_is_no_call_but_a_sample_is(self) -> None:
         err = self.go("for n in '0120': ask('a', **{'x-stainless-retry-count': n})", "--max-spend", "0.0001")
@@ -177,6 +191,11 @@ class Prices(Case):
         command = run_rig.advised(err, "--price /voices=")
         self.assertEqual((err.count("warning"), command.count("--price")), (5, 2))
         self.paste(command, sent=0)
+
+    def test_an_api_at_the_root(self) -> None:
+        command = run_rig.advised(self.go(self.PATHS % ([""], 1), "--protect", other.url, "--max-spend", 1), "--price")
+        (site.top / "program.py").write_text(HEAD + self.PATHS % ([""], 2))
+        self.assertIn("1 bought, $0.50 spent", run_rig.finish(site.start("sh", "-c", command, keys=KEYS))[1])
 
     def test_refused_paths(self) -> None:
         program = "for path in 'ab':\n  try: send(f'{O}/{path}', [1], KEY)\n  except OSError: pass"

@@ -298,7 +298,7 @@ BEGIN
 		    USING ERRCODE = 'invalid_parameter_value';
 	ELSIF o->>'paths' <> 'all' THEN
 		RAISE 'paths must be all' USING ERRCODE = 'invalid_parameter_value';
-	ELSIF o->>'price' !~ '^(/[^ =]+=[0-9]{1,12}([.][0-9]{1,12})?( |$))+$' THEN
+	ELSIF o->>'price' !~ '^(/[^ =]*=[0-9]{1,12}([.][0-9]{1,12})?( |$))+$' THEN
 		RAISE 'price must be PATH=USD, such as /v1/batches=25; blanks separate '
 		    'several' USING ERRCODE = 'invalid_parameter_value';
 	END IF;

@@ -37,7 +37,7 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	v_status	int := r->>'status';
+	v_status	int := (r->>'status')::int;
 	v_verdict	text := payonce.response_verdict(v_status, p_body);
 BEGIN
 	IF r->>'is_unlisted' IS DISTINCT FROM '1' THEN

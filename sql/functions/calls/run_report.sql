@@ -324,7 +324,7 @@ BEGIN
 	-- A retry takes the place of an error status, but follows a failure that came under a 200.
 	SELECT count(*) INTO v_failed
 	  FROM payonce.run_call c JOIN payonce.generation_task t ON t.id = c.task_id
-	 WHERE (c.job_id, c.attempt) = (p_job, p_attempt) AND t.job_id = p_job
+	 WHERE (c.job_id, c.attempt) = (p_job, p_attempt)
 	   AND (t.status = 'FAILED' OR t.id = ANY (a.failed_tasks))
 	   AND (c.got_error OR NOT EXISTS (SELECT FROM payonce.run_call r
 		WHERE (r.job_id, r.print, r.n, r.attempt) = (p_job, c.print, c.n + 1, p_attempt)));
