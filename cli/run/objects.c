@@ -31,13 +31,20 @@ objects_print_bill(struct jtext bill)
 static void
 print_absent(const struct attempt *a, const char *name)
 {
-	(void)fprintf(stderr, "payonce: the provider did not serve %s. It is "
-	    "not ready, its path is wrong, or it was deleted or has expired.\n"
-	    "  To ask again, which buys nothing twice:\n", name);
-	again_print(stderr, &(struct again){ .option = NULL });
-	(void)fprintf(stderr, "  If it is gone, let the program skip it, or "
-	    "see \"Objects\" in payonce-run(1) to replace task %lld, which "
-	    "buys ", report_count(a, "missing/task"));
+	if (is_true(report_member(a, "missing/is_gone"))) {
+		(void)fprintf(stderr, "payonce: the provider does not have %s. "
+		    "It was deleted or has expired.\n  Let", name);
+	} else {
+		(void)fprintf(stderr, "payonce: the provider did not serve %s. "
+		    "It is not ready, its path is wrong, or it was deleted or "
+		    "has expired.\n  To ask again, which buys nothing twice:\n",
+		    name);
+		again_print(stderr, &(struct again){ .option = NULL });
+		(void)fputs("  If it is gone, let", stderr);
+	}
+	(void)fprintf(stderr, " the program skip it, or see \"Objects\" in "
+	    "payonce-run(1) to replace task %lld, which buys ",
+	    report_count(a, "missing/task"));
 	objects_print_bill(report_member(a, "missing"));
 	(void)fputs(" again.\n", stderr);
 }

@@ -141,7 +141,7 @@ advise_stops(const struct attempt *a, bool may_repeat)
 		s.steps &= ~STEP(REPEAT);
 	stops_advise(&s);
 	if ((s.steps & (STEP(BUY) | STEP(BUY_IF_UNLISTED))) != 0 &&
-	    run_options_lack_rebuy(a))
+	    is_true(report_member(a, "may_rebuy")) && run_options_lack_rebuy(a))
 		advise_rebuy();
 	if (a->own == NULL && s.has_parked)
 		(void)fputs("  At a service, --retry-parked needs an "

@@ -193,7 +193,8 @@ variables_print_unused(const struct attempt *a, bool has_failed)
 		if (has_failed && s->urls[0] != NULL &&
 		    text_is_same(getenv(name), a->key))
 			(void)fprintf(stderr, "  The program's %s is valid "
-			    "only at the address in %s.\n", name, s->urls[0]);
+			    "only at the base URL $%s%s.\n", name, s->urls[0],
+			    s->path);
 		else if (s->urls[0] == NULL &&
 		    report_prefix(a, s->vendor).at != NULL)
 			(void)fprintf(stderr, "  For %s, use the base URL "

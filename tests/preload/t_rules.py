@@ -113,7 +113,7 @@ class Shared(Case):
         ]
         first = self.send(ALL, *requests)
         self.assertIn("is new, so every call is bought", self.err)
-        self.assertNotRegex(self.err, "warning|payonce rebuy")
+        self.assertNotRegex(self.err, "warning|rebuy yes|bought again")
         self.assertEqual({row[2] for row in first[::4]}, {requests[0][0]})
         self.assertEqual({row[2] for row in first[3::4]}, {"https://api.mistral.ai/v1/public"})
         # The rerun goes through a proxy, which cannot reach the gateway.
@@ -298,7 +298,9 @@ subprocess.run(os.environ["CHILD"], shell=True, env=dict(os.environ, PYTHONPATH=
             json.dumps(chat("curl")[2])
         )
         self.shell(curl % "https://api.openai.com/v1", 22)
-        self.assertRegex(self.err, r"OPENAI_API_KEY was replaced.*\$OPENAI_BASE_URL\.")
+        self.assertRegex(
+            self.err, r"(?s)remove the vendor's address.*OPENAI_API_KEY is valid only at .*\$OPENAI_BASE_URL\."
+        )
         vendors.seen.clear()
         for expected in (0, 1), (1, 0):
             self.shell(curl % "$OPENAI_BASE_URL")

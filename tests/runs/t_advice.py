@@ -163,6 +163,16 @@ class Stuck(Case):
         other.get = 200, ["good"]
         self.paste(commands[1], sent=1)
 
+    def test_the_first_miss_of_a_replayed_job(self) -> None:
+        for other.get, pattern, redoes in ((404, {}), "not ready", [False]), ((410, {}), "It was deleted", []):
+            self.go("send(P + '/jobs', [1])", "--protect", other.url)
+            self.assert_offers(JOB, pattern + ".*buys 1 call", redoes)
+
+    def test_no_decision_is_advised_that_would_not_apply(self) -> None:
+        other.posts = [error(500)]
+        (command,) = self.assert_offers(JOB, "is parked", [False])
+        self.assertIn("--retry-parked", command)
+
     def test_an_error_under_a_200(self) -> None:
         program = "assert 'good' in send(P + '/speech', [1])"
         other.posts = [(200, {"base_resp": {"status_code": 1008, "status_msg": "insufficient balance"}})]

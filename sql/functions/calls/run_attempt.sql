@@ -548,6 +548,9 @@ BEGIN
 		    'calls', cardinality(v_open), 'has_id', t.remote_request_id IS NOT NULL,
 		    'age_s', floor(extract(epoch FROM now() - t.submit_started_at)))
 		FROM payonce.generation_task t WHERE t.id = v_open[1]),
+	    -- No decision covers an unlisted path.
+	    'may_rebuy', EXISTS (SELECT FROM payonce.generation_task t
+		WHERE t.id = ANY (v_parked) AND NOT payonce.is_unlisted(t.provider)),
 	    -- A request that opts out of storage cannot be looked up, and after an error
 	    -- response there is nothing to find.
 	    'lost_kinds', (SELECT jsonb_agg(DISTINCT t.kind) FROM payonce.generation_task t

@@ -294,6 +294,9 @@ BEGIN
 	    redone AS (SELECT d.task, min(d.n) AS n FROM needed d WHERE d.task IS NOT NULL GROUP BY 1)
 	    SELECT jsonb_build_object('object', v_object, 'path', v_path, 'is_for_call', v_is_for_call,
 		'task', (array_agg(r.task ORDER BY r.n))[1], 'tasks', array_agg(r.task ORDER BY r.n),
+		'is_gone', EXISTS (SELECT FROM payonce.run_attempt a
+		    WHERE (a.attempt, a.job_id) = (p_attempt, p_job)
+		      AND (a.last_request->>'status' = '410' OR a.last_request->>'verdict' = 'gone')),
 		'later', count(*) FILTER (WHERE r.n > cardinality(v_objects)),
 		'has_other_key', payonce.run_object_is_gone(p_job, v_object) IS NOT TRUE
 		    AND payonce.run_has_other_key(p_job, v_object, v_maker, p_keys))
