@@ -8,7 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { open } from "../lib/chromium.mjs";
 
 // Each block of commands in APPLICATION.md, with the title of its section.
-export const manual = readFileSync(new URL("../../doc/APPLICATION.md", import.meta.url), "utf8").split("\n## ")
+export const manual = readFileSync(new URL("../../doc/APPLICATION.md", import.meta.url), "utf8")
+    .replace(/^```ts[^]*?^```/gm, "").split("\n## ")
     .flatMap((section) => (section.match(/(^ {4}.*\n)+/gm) ?? [])
 	.map((block) => [section.split("\n")[0], block.replace(/^ {4}/gm, "")]));
 
