@@ -49,10 +49,10 @@ export function sandbox() {
 		    "-c", query]).toString().trim(),
 		payonce: (...words) => execFileSync("./payonce", ["-c", `${dir}/payonce.conf`, ...words]).toString(),
 		bill: () => charges(`${dir}/ledger.jsonl`).reduce((sum, row) => sum + Number(row.charged), 0).toFixed(3),
-		start() {
+		start(...options) {
 			let log = "";
 
-			studio = spawn(`${process.env.srcdir}/etc/examples/studio/try`, [dir], { stdio: ["ignore", "pipe", "inherit"],
+			studio = spawn(`${process.env.srcdir}/etc/examples/studio/try`, [dir, ...options], { stdio: ["ignore", "pipe", "inherit"],
 			    env: { ...process.env, PORT: "0", PATH: `${process.cwd()}:${process.env.PATH}` } });
 			ended = once(studio, "exit");
 			studio.stdout.on("data", (bytes) => log += bytes);

@@ -3,7 +3,7 @@
 //
 // usage: t_charges.mjs [DIRECTORY]     also writes pictures of the pages there
 import assert from "node:assert/strict";
-import { appendFileSync, mkdirSync, readFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
 import { customer, eventually, sandbox } from "./studio.mjs";
 
 const { top, dir, sql, bill, payonce, start, remove } = sandbox();
@@ -17,10 +17,7 @@ async function lose(scene) {
 }
 
 try {
-	mkdirSync(dir);
-	appendFileSync(`${dir}/settings.conf`, readFileSync(`${process.env.srcdir}/etc/examples/studio/test.conf`, "utf8")
-	    .replace("like = fal", "$&  key = fal"));
-	const url = await start();
+	const url = await start("--settings", `${process.env.srcdir}/etc/examples/studio/test.conf`);
 	ann = await customer(url, `${top}/profile`);
 	await ann.sees("#offer", /about \$0\.445\./);
 	for (const scene of ["One", "Two", "Three"])

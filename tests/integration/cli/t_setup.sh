@@ -283,7 +283,8 @@ back=$(sed -n 's/.*to return to it: //p' "$dir/out")
 for _ in 1 2; do
 	eval "setup 0 ${back#* setup }" </dev/null
 	out '^ok    database .*payonce, schema'
-	"$bin" -c "$conf" ready >"$dir/out" 2>&1
+	# shellcheck disable=SC2016 # for the inner shell
+	timeout 120 sh -c 'until "$@"; do sleep 0.1; done' sh "$bin" -c "$conf" ready >"$dir/out" 2>&1
 	is 'the status of ready after the return' $? 0
 done
 
