@@ -14,6 +14,7 @@
 
 #define LEAVE_MS	5000	/* for idle workers to exit, answers to come */
 #define RETIRE_MS	20000	/* the same, and for the last receipts */
+#define DB_DOWN_MS	10000	/* for a database that is only restarting */
 
 bool
 stop_uploads(const struct super *super)
@@ -94,6 +95,50 @@ stop_is_over(const struct super *super)
 {
 	return mono_is_set(super->stop_deadline) &&
 	    mono_is_before(super->stop_deadline, mono_now());
+}
+
+/*
+ * A container engine stops the database at the same time as us, so the last
+ * writes may never commit.  Receipts and expired leases then replace them.
+ */
+static void
+stop_watch_db(struct super *super)
+{
+	if (db_is_up(super->db) || super->got_stop == 0 || super->is_retiring) {
+		super->stop_db_deadline = (struct mono){ .ns = 0 };
+		super->stops_without_db = false;
+		return;
+	}
+	if (!mono_is_set(super->stop_db_deadline))
+		super->stop_db_deadline = mono_add_ms(mono_now(), DB_DOWN_MS);
+	if (super->stops_without_db ||
+	    mono_left_ms(super->stop_db_deadline) > 0)
+		return;
+	log_info("stopping: no longer waiting for the database, which has been "
+	    "down for %d s", DB_DOWN_MS / 1000);
+	super->stops_without_db = true;
+}
+
+/* Whether a worker still waits for a paid response, or saves its files. */
+static bool
+has_paid_work(struct super *super)
+{
+	struct task *t = NULL;
+
+	RB_FOREACH(t, task_tree, &super->tasks) {
+		switch (t->state) {
+		case TS_SENT:
+		case TS_AGAIN:
+		case TS_FETCH_SYNC:
+		case TS_LOST:
+		case TS_STORE_WAIT:
+		case TS_STORE:
+			return true;
+		default:
+			break;
+		}
+	}
+	return false;
 }
 
 static void
@@ -194,12 +239,17 @@ stop_run(struct super *super)
 	if (super->state == SUPER_STOPPING) {
 		stop_tasks(super);
 		stop_children(super);
+		stop_watch_db(super);
 		if (RB_EMPTY(&super->tasks))
 			history_cancel_beat(super);
 		/* Without a database nothing more can be handed back. */
 		if (RB_EMPTY(&super->tasks) && (db_is_quiet(super->db) ||
 		    !db_is_up(super->db)) && services_stop(super))
 			stop_leave(super, "all tasks are released");
+		else if (super->stops_without_db && !has_paid_work(super) &&
+		    services_stop(super))
+			stop_leave(super, "the next start applies the "
+			    "receipts");
 		else if (stop_is_over(super))
 			stop_leave(super, "stop_timeout has expired");
 	}

@@ -74,6 +74,8 @@ struct super {
 	bool			 is_debug;
 	enum super_state	 state;
 	struct mono		 stop_deadline;
+	struct mono		 stop_db_deadline;	/* while it is down */
+	bool			 stops_without_db;
 	enum super_left		 left;
 	bool			 is_retiring;	/* leaves for good */
 	bool			 is_retired;	/* the database agreed */
