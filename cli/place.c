@@ -232,6 +232,7 @@ run_script(const char *script, const char *copy)
 	if (pid == 0) {
 		(void)execl("/bin/sh", "sh", "-c", script, "sh",
 		    own_directory(NULL), copy, (char *)NULL);
+		perror("payonce: cannot run /bin/sh");
 		_exit(EXIT_CODE_FATAL);
 	}
 	while (pid != -1 && waitpid(pid, &status, 0) == -1 && errno == EINTR)

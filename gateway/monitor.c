@@ -151,13 +151,16 @@ start_server(struct monitor *m)
 		g->monitor_fd = m->orders[1];
 		(void)snprintf(g->listener, sizeof(g->listener), "%u",
 		    m->listener);
-		if ((rc = service_read_login(&g->cli, m->conf,
-		    "gateway")) == 0 &&
-		    (rc = service_drop(m->cli, m->conf)) == 0)
-			rc = prctl(PR_SET_PDEATHSIG, SIGKILL) == -1 ||
-			    getppid() != parent ? EXIT_CODE_FAILED :
-			    gateway_serve(g, m->service, m->server != 0);
-		exit(rc);
+		rc = service_read_login(&g->cli, m->conf, "gateway");
+		if (rc == 0)
+			rc = service_drop(m->cli, m->conf);
+		if (rc != 0)
+			exit(rc);	/* They have said why. */
+		if (prctl(PR_SET_PDEATHSIG, SIGKILL) == -1)
+			fatal("cannot tie the server to its monitor");
+		if (getppid() != parent)
+			fatalx("the server's monitor has exited");
+		exit(gateway_serve(g, m->service, m->server != 0));
 	}
 	if (pid == -1)
 		fatalx("there is no server");

@@ -235,6 +235,49 @@ is_in_use(const struct conf *conf, const char *provider)
 	return false;
 }
 
+/* Returns the provider's key, and gives up the right to read any other. */
+static char *
+take_key(const struct conf *conf, const char *provider)
+{
+	char	*path, *key;
+	size_t	 len;
+
+	if (!is_in_use(conf, provider))
+		fatalx("relay: no kind uses provider %s", provider);
+	if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) == -1)
+		fatal("relay: cannot disable core dumps");
+	path = conf_secret_path(conf, provider);
+	if (path == NULL)
+		fatalx("relay: out of memory");
+	if (confine_read_secret(path, &key, &len) != 0)
+		fatalx("relay: the key of %s cannot be used", provider);
+	mem_free(path);
+	if (geteuid() == 0 && priv_drop(conf->user) != 0)
+		fatalx("relay: cannot give up root's privileges");
+	return key;
+}
+
+/* The file has the body, and then the envelope. */
+static void
+read_request(const struct conf *conf, const struct relay_order *order,
+    struct relay *r)
+{
+	const int	 fd = r->fds[FD_REQUEST];
+	char		*envelope;
+	size_t		 len;
+
+	if (lseek(fd, (off_t)order->body_len, SEEK_SET) == -1)
+		fatal("relay: cannot seek in the request's file");
+	if (fd_read_all(fd, FORWARD_MAX, &envelope, &len) != 0)
+		fatalx("relay: cannot read the request's envelope");
+	if (forward_parse(envelope, len, &r->request) != 0)
+		fatalx("relay: the request's envelope is malformed");
+	if (r->request.mode == FORWARD_UNLISTED && conf->gateway.owner == NULL)
+		fatalx("relay: only a private instance serves unlisted paths");
+	r->request.rest_fd = fd;
+	r->request.rest_len = order->body_len;
+}
+
 void
 relay_run(const struct conf *conf, const struct relay_order *order)
 {
@@ -245,28 +288,16 @@ relay_run(const struct conf *conf, const struct relay_order *order)
 	struct confine_paths	 paths = { .removable = NULL };
 	struct request		 request;
 	struct http		*http;
-	char			*path, *key, *envelope, *error = NULL;
-	size_t			 len;
+	char			*key, *error = NULL;
 
-	if (!is_in_use(conf, order->provider) ||
-	    prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) == -1 ||
-	    (path = conf_secret_path(conf, order->provider)) == NULL ||
-	    confine_read_secret(path, &key, &len) != 0 ||
-	    (geteuid() == 0 && priv_drop(conf->user) != 0))
-		_exit(EXIT_CODE_FAILED);
+	key = take_key(conf, order->provider);
 	r.provider = conf_find_provider(conf, order->provider)->provider;
 	paths.readable[0] = provider_ca_file(r.provider);
 	peer_init(conf->state_dir);
 	service_confine(conf, &paths, 0);
 	ctx.key = key;
 	body_init(&r.call.body, NULL, 0, 0);
-	if (lseek(r.fds[FD_REQUEST], (off_t)order->body_len, SEEK_SET) == -1 ||
-	    fd_read_all(r.fds[FD_REQUEST], FORWARD_MAX, &envelope, &len) != 0 ||
-	    forward_parse(envelope, len, &r.request) != 0 ||
-	    (r.request.mode == FORWARD_UNLISTED && conf->gateway.owner == NULL))
-		_exit(EXIT_CODE_FAILED);
-	r.request.rest_fd = r.fds[FD_REQUEST];
-	r.request.rest_len = order->body_len;
+	read_request(conf, order, &r);
 	if (r.request.mode == FORWARD_CALLBACK) {
 		(void)send(r.fds[FD_SIGNAL], &(char){ confirm_callback(
 		    r.provider, key, &r.request) }, 1, MSG_NOSIGNAL);

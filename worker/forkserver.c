@@ -32,7 +32,9 @@ fork_orphan(const int channel[2])
 	if (pid == 0) {
 		if ((pid = fork()) == 0)
 			return 0;
-		_exit(fd_write_all(channel[1], &pid, sizeof(pid)) != 0);
+		if (fd_write_all(channel[1], &pid, sizeof(pid)) != 0)
+			fatal("cannot report a new worker's process id");
+		_exit(0);
 	}
 	while (pid != -1 && waitpid(pid, NULL, 0) == -1 && errno == EINTR)
 		;

@@ -27,8 +27,11 @@ become(const struct cli *cli, char **argv, const sigset_t *mask, pid_t parent)
 
 	/* SIGKILL can be passed on only by the kernel. */
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() != parent)
+	if (getppid() != parent) {
+		cli_fail(cli, NULL, "%s is not started: the run has exited",
+		    argv[0]);
 		_exit(CANNOT_EXECUTE);
+	}
 	/* A signal that is already pending must not reach our handler. */
 	for (size_t i = 0; i < sizeof(passed) / sizeof(*passed); i++)
 		if (signal(passed[i], SIG_DFL) == SIG_IGN)
@@ -96,8 +99,11 @@ command_run(struct attempt *a, char **argv, bool *ret_is_killed)
 		(void)raise(wait_is_terminated() ? SIGTERM : SIGINT);
 	watcher_start(a);
 	if ((pid = fork()) == 0) {
-		if (keys_withhold(a) != 0)
+		if (keys_withhold(a) != 0) {
+			cli_fail(a->cli, NULL, "cannot set the program's "
+			    "environment: %s", strerror(errno));
 			_exit(CANNOT_EXECUTE);
+		}
 		become(cli, argv, &a->mask, parent);
 	}
 	if (pid == -1)

@@ -97,12 +97,12 @@ fetch_start_launcher(const struct conf *conf, bool may_search)
 	    fcntl(pair[1], F_SETFL, O_NONBLOCK) == -1 || (pid = fork()) == -1)
 		fatal("cannot start");
 	if (pid == 0) {
-		if (dup2(pair[0], STDIN_FILENO) != -1) {
-			(void)close(STDERR_FILENO + 1);
-			closefrom(snapshot_is_inherited() ? SNAPSHOT_FD + 1 :
-			    SNAPSHOT_FD);
-			launch(conf, may_search);
-		}
+		if (dup2(pair[0], STDIN_FILENO) == -1)
+			fatal("the launcher cannot take its channel");
+		(void)close(STDERR_FILENO + 1);
+		closefrom(snapshot_is_inherited() ? SNAPSHOT_FD + 1 :
+		    SNAPSHOT_FD);
+		launch(conf, may_search);
 		_exit(0);
 	}
 	fd_close(&pair[0]);

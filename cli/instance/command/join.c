@@ -25,6 +25,7 @@
 #include "cli/vendors/sdks.h"
 #include "cli/wait.h"
 #include "common/fdutil.h"
+#include "common/log.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/text.h"
@@ -138,6 +139,25 @@ ask(const struct cli *cli, struct instance *o, const struct buf *request)
 	return answer;
 }
 
+/* Whoever kills the command's process tree must not find the keeper. */
+static void
+detach(int ready_fd)
+{
+	pid_t	 pid;
+
+	if (setsid() == -1)
+		fatal("cannot create a session for the instance");
+	pid = fork();
+	if (pid == -1)
+		fatal("cannot fork the instance");
+	if (pid != 0)
+		_exit(EXIT_CODE_OK);
+	if (dup2(ready_fd, READY_FD) == -1)
+		fatal("cannot pass a pipe to the instance");
+	if (fcntl(READY_FD, F_SETFD, 0) == -1)
+		fatal("cannot keep the instance's pipe open");
+}
+
 /* The keeper outlives this command, so it must not inherit the keys. */
 static void
 become_keeper(const char *state, int ready_fd)
@@ -148,10 +168,7 @@ become_keeper(const char *state, int ready_fd)
 	char		**to = environ, self[PATH_MAX];
 	sigset_t	  none;
 
-	/* Whoever kills the command's process tree must not find the keeper. */
-	if (setsid() == -1 || fork() != 0 || dup2(ready_fd, READY_FD) == -1 ||
-	    fcntl(READY_FD, F_SETFD, 0) == -1)
-		_exit(EXIT_CODE_OK);
+	detach(ready_fd);
 	closefrom(READY_FD + 1);
 	(void)sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);

@@ -20,6 +20,7 @@
 #include "cli/cli.h"
 #include "cli/instance/site/site.h"
 #include "common/fdutil.h"
+#include "common/log.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 
@@ -70,6 +71,16 @@ reduce_environment(void)
 		*to = NULL;
 }
 
+/* The program that this process executes gets fd under that number. */
+static void
+inherit(int fd, int number)
+{
+	if (dup2(fd, number) == -1)
+		fatal("cannot set up descriptor %d", number);
+	if (fcntl(number, F_SETFD, 0) == -1)
+		fatal("cannot keep descriptor %d open", number);
+}
+
 /* In the child: never returns. */
 static void
 become(const struct site *s, const char *log_name, int death_signal,
@@ -81,31 +92,38 @@ become(const struct site *s, const char *log_name, int death_signal,
 	int		 in, out, n = 0, last = STDERR_FILENO;
 
 	if (path == NULL)
-		_exit(EXIT_CODE_FATAL);
+		fatalx("cannot start %s: out of memory", log_name);
 	while (n < WORDS_MAX && (argv[n] = strsep(&command, "\n")) != NULL)
 		n++;
 	in = open("/dev/null", O_RDONLY);
+	if (in == -1)
+		fatal("cannot open /dev/null");
 	out = open(path, O_WRONLY | O_CREAT | O_APPEND, 0640);
-	if (in == -1 || out == -1 || dup2(in, STDIN_FILENO) == -1 ||
-	    dup2(out, STDOUT_FILENO) == -1 || dup2(out, STDERR_FILENO) == -1)
-		_exit(EXIT_CODE_FATAL);
+	if (out == -1)
+		fatal("cannot open %s", path);
+	inherit(in, STDIN_FILENO);
+	inherit(out, STDOUT_FILENO);
+	inherit(out, STDERR_FILENO);
 	if (strcmp(log_name, "postgres") == 0 ||
 	    strcmp(log_name, "initdb") == 0) {
 		reduce_environment();
 		/* A bundle's PostgreSQL reads ../postgresql. */
-		if (chdir(s->dir) != 0 || chdir("run") != 0)
-			_exit(EXIT_CODE_FATAL);
+		if (chdir(s->dir) != 0)
+			fatal("cannot enter %s", s->dir);
+		if (chdir("run") != 0)
+			fatal("cannot enter %s/run", s->dir);
 		if (s->preload != NULL)
 			(void)setenv("LD_PRELOAD", s->preload, 1);
-		if (s->cluster_fd != -1 && (dup2(s->cluster_fd, ++last) == -1 ||
-		    fcntl(last, F_SETFD, 0) == -1))
-			_exit(EXIT_CODE_FATAL);
+		if (s->cluster_fd != -1)
+			inherit(s->cluster_fd, ++last);
 	}
 	(void)setpgid(0, 0);
 	/* a change of user ids would clear it: root has done that before */
 	(void)prctl(PR_SET_PDEATHSIG, death_signal);
-	if (getppid() != parent)
+	if (getppid() != parent) {
+		log_warnx("%s is not started: its parent has exited", log_name);
 		_exit(EXIT_CODE_ORPHAN);
+	}
 	(void)sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 	closefrom(last + 1);

@@ -18,6 +18,7 @@
 #include "cli/instance/site/site.h"
 #include "common/err.h"
 #include "common/fdutil.h"
+#include "common/log.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
@@ -54,10 +55,12 @@ ask_version(const char *bin)
 	(void)snprintf(path, sizeof(path), "%s/postgres", bin);
 	if (access(path, X_OK) != 0 || pipe2(out, O_CLOEXEC) != 0)
 		return 0;
+	(void)fflush(stdout);
 	if ((pid = fork()) == 0) {
-		if (dup2(out[1], STDOUT_FILENO) != -1)
-			(void)execl(path, path, "-V", (char *)NULL);
-		_exit(EXIT_CODE_FATAL);
+		if (dup2(out[1], STDOUT_FILENO) == -1)
+			fatal("cannot capture the output of %s", path);
+		(void)execl(path, path, "-V", (char *)NULL);
+		fatal("cannot run %s", path);
 	}
 	fd_close(&out[1]);
 	if (fd_read_all(out[0], OUTPUT_MAX, &text, NULL) == 0)
