@@ -109,16 +109,13 @@ CREATE TRIGGER api_inherit AFTER UPDATE OF retried_as ON generation_task FOR EAC
     WHEN (new.retried_as IS NOT NULL)
     EXECUTE FUNCTION api_inherit();
 CREATE TRIGGER correct_resends AFTER UPDATE OF cost_actual ON generation_task FOR EACH ROW
-    WHEN (new.attempt > 1 AND new.status = 'SUCCEEDED'::task_status AND new.cost_actual IS NOT NULL)
+    WHEN (new.attempt > 1)
     EXECUTE FUNCTION correct_resends();
-CREATE TRIGGER count_batch_spend AFTER UPDATE OF finished_at, cost_actual, cost_estimated, currency ON generation_task FOR EACH ROW
-    WHEN (new.job_id IS NOT NULL AND new.finished_at IS NOT NULL AND COALESCE(new.dedupe_key ~~ 'batch %'::text OR new.step IS NOT NULL, false))
-    EXECUTE FUNCTION count_run_spend();
 CREATE TRIGGER count_run_spend AFTER UPDATE OF finished_at, cost_actual, cost_estimated, currency ON generation_task FOR EACH ROW
-    WHEN (new.job_id IS NOT NULL AND new.finished_at IS NOT NULL AND COALESCE(new.dedupe_key ~~ 'payonce-run %'::text, new.step IS NULL))
+    WHEN (new.job_id IS NOT NULL AND new.finished_at IS NOT NULL)
     EXECUTE FUNCTION count_run_spend();
 CREATE TRIGGER count_spend AFTER UPDATE OF finished_at, cost_actual, cost_estimated, currency ON generation_task FOR EACH ROW
-    WHEN (new.finished_at IS NOT NULL AND num_nonnulls(new.submit_started_at, new.cost_actual) > 0 AND (old.finished_at IS NULL OR old.cost_actual IS DISTINCT FROM new.cost_actual OR old.cost_estimated IS DISTINCT FROM new.cost_estimated OR old.currency IS DISTINCT FROM new.currency))
+    WHEN (new.finished_at IS NOT NULL)
     EXECUTE FUNCTION count_spend();
 CREATE TRIGGER drop_request AFTER UPDATE OF finished_at ON generation_task FOR EACH ROW
     WHEN (old.finished_at IS NULL AND new.finished_at IS NOT NULL)
@@ -127,7 +124,7 @@ CREATE CONSTRAINT TRIGGER emit_job AFTER UPDATE OF status ON generation_task DEF
     WHEN (new.job_id IS NOT NULL AND old.finished_at IS NULL AND COALESCE(new.finished_at, new.parked_at) IS NOT NULL AND is_subscribed('job.ended'::text))
     EXECUTE FUNCTION emit_job();
 CREATE TRIGGER forget_foreign BEFORE UPDATE OF reason ON generation_task FOR EACH ROW
-    WHEN (new.reason = 'batch_foreign'::text AND new.status = 'OUTCOME_UNKNOWN'::task_status AND old.reason IS DISTINCT FROM new.reason)
+    WHEN (new.reason = 'batch_foreign'::text)
     EXECUTE FUNCTION forget_foreign();
 CREATE TRIGGER learn_from_bill AFTER UPDATE OF cost_actual, cost_partial ON generation_task FOR EACH ROW
     WHEN (new.tariff IS NOT NULL AND COALESCE(new.cost_actual, new.cost_partial) IS DISTINCT FROM COALESCE(old.cost_actual, old.cost_partial))
@@ -142,13 +139,12 @@ CREATE TRIGGER task_fixed_guard BEFORE UPDATE OF id, kind, input, created_at ON 
     WHEN (old.id <> new.id OR old.kind <> new.kind OR old.input IS DISTINCT FROM new.input AND (new.purged_at IS NULL OR old.finished_at IS NULL OR new.input <> '{}'::jsonb) OR old.created_at IS DISTINCT FROM new.created_at)
     EXECUTE FUNCTION task_fixed_guard();
 CREATE TRIGGER task_insert_guard BEFORE INSERT ON generation_task FOR EACH ROW
-    WHEN ((new.status <> ALL (ARRAY['WAITING'::task_status, 'PENDING'::task_status])) OR new.kind !~ '^[a-z][a-z0-9_-]*$'::text OR length(new.kind) > 64 OR jsonb_typeof(new.input) <> 'object'::text)
     EXECUTE FUNCTION task_insert_guard();
 CREATE TRIGGER task_requeue_guard BEFORE UPDATE OF status ON generation_task FOR EACH ROW
-    WHEN (new.status = 'PENDING'::task_status AND old.submit_started_at IS NOT NULL AND new.input = '{}'::jsonb)
+    WHEN (new.status = 'PENDING'::task_status)
     EXECUTE FUNCTION task_requeue_guard();
 CREATE TRIGGER task_status_guard BEFORE UPDATE OF status ON generation_task FOR EACH ROW
-    WHEN (old.status <> new.status AND NOT (old.status = 'PENDING'::task_status AND new.status = 'RUNNING'::task_status) AND NOT (old.status = 'RUNNING'::task_status AND (new.status = ANY (ARRAY['SUBMITTED'::task_status, 'PENDING'::task_status]))))
+    WHEN (old.status <> new.status AND NOT (old.status = 'PENDING'::task_status AND new.status = 'RUNNING'::task_status) AND NOT (old.status = 'RUNNING'::task_status AND (new.status = ANY ('{SUBMITTED,PENDING}'::task_status[]))))
     EXECUTE FUNCTION task_status_guard();
 CREATE TRIGGER task_take_turn BEFORE INSERT OR UPDATE OF status, due ON generation_task FOR EACH ROW
     WHEN (new.status = 'PENDING'::task_status AND new.due AND new.turn = 0)

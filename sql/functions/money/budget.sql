@@ -42,6 +42,9 @@ DECLARE
 	v	record;
 	v_text	text;
 BEGIN
+	IF (p_is_full OR p_used >= least(b.soft, 0.8 * b.hard)) IS NOT TRUE THEN
+		RETURN;
+	END IF;
 	FOR v IN SELECT s.step, s.more FROM (VALUES
 		('soft', p_used >= b.soft, format('; soft is %s',
 		    payonce.amount(b.soft))),

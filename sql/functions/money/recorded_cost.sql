@@ -13,7 +13,7 @@ CREATE OR REPLACE FUNCTION payonce.recorded_cost(t payonce.generation_task, m pa
     OUT cost_announced numeric, OUT cost_provisional numeric, OUT cost_uncorrected numeric)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	r	payonce.cost_range := CASE WHEN p_checked IS NULL THEN payonce.request_cost(t, m)
+	r	payonce.cost_range := CASE WHEN p_checked IS NULL THEN payonce.request_cost(t, m, false)
 		    ELSE jsonb_populate_record(NULL::payonce.cost_range, p_checked) END;
 	v_plain	numeric;	-- without a correction
 	v_common numeric;	-- with the correction for everyone

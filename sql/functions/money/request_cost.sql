@@ -30,7 +30,7 @@ $$;
 -- What the request of task t may cost, by its mark m.  Amounts are NULL if they are unknown.
 --   need      A hard limit admits the request only if this much is left.
 --   most      It then reserves this much, or all that is left.
---   usual     The cost of an ordinary task of its kind, for fits_budget().
+--   usual     The cost of an ordinary task of its kind, for fits_budget(); only with p_has_budget.
 --   is_guess  Later bills raise what it counts as; is_trial: there is none yet
 --             (guessed_bound.sql).
 --   caveat    Why it may cost more than "most".
@@ -38,7 +38,8 @@ $$;
 --   ratio     By how much the bills of its tariff raise "announced", which is the quote or
 --             bound (correction.sql).  "uncorrected" is "most" without that ratio.
 --   reserved  Set by reserve() if a hard limit admits the request.
-CREATE OR REPLACE FUNCTION payonce.request_cost(t payonce.generation_task, m payonce.change)
+CREATE OR REPLACE FUNCTION payonce.request_cost(t payonce.generation_task, m payonce.change,
+    p_has_budget boolean DEFAULT true)
 RETURNS payonce.cost_range LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	r		payonce.cost_range;
@@ -59,8 +60,12 @@ BEGIN
 		m.caveat := coalesce(m.caveat, 'the estimate counts instead of the model''s maximum');
 	END IF;
 	r.source := payonce.cost_source(m, coalesce(m.cost, v_budget) IS NOT NULL);
-	SELECT p.price, p.currency INTO v_average, r.currency FROM payonce.price_of(t.kind, t.model) p
-	 WHERE r.source <> 'quote' AND p.currency = coalesce(m.bound_in, p.currency);
+	-- Of a firm or open bound, only "usual" depends on the average.
+	IF p_has_budget OR r.source NOT IN ('firm', 'open') OR m.bound_in IS NULL THEN
+		SELECT p.price, p.currency INTO v_average, r.currency
+		  FROM payonce.price_of(t.kind, t.model) p
+		 WHERE r.source <> 'quote' AND p.currency = coalesce(m.bound_in, p.currency);
+	END IF;
 	r.currency := coalesce(CASE WHEN m.is_quoted THEN m.currency END, m.bound_in, r.currency,
 	    m.currency, 'USD');
 	v_stated := CASE WHEN coalesce(m.currency, 'USD') = r.currency THEN m.cost END;
