@@ -1053,6 +1053,11 @@ CREATE TABLE unannounced (
 	PRIMARY KEY (task_id, attempt)
 );
 
+CREATE TABLE unsettled (
+	task_id bigint NOT NULL,
+	PRIMARY KEY (task_id)
+);
+
 CREATE TABLE vendor_batch (
 	carrier bigint NOT NULL,
 	kind text NOT NULL,

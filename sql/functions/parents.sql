@@ -178,6 +178,17 @@ BEGIN
 	RETURN true;
 END $$;
 
+-- settle(), which the next tick repeats if a child is locked.
+CREATE OR REPLACE FUNCTION payonce.settle_soon(p_host text, p_parents bigint[], p_wait boolean)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF NOT payonce.settle(p_host, p_parents, NULL, p_wait) THEN
+		INSERT INTO payonce.unsettled SELECT unnest(p_parents) ON CONFLICT DO NOTHING;
+	END IF;
+END $$;
+
 -- settle_missed() finds the children that their parents' end could not see,
 -- because enqueue() had not committed yet (it locks no parent: an application's
 -- open transaction must not hold up the supervisor).  Such a child is young, so
@@ -197,7 +208,13 @@ DECLARE
 		 WHERE t.status = 'WAITING' AND t.id > v_from
 		   AND t.id < v_new[300] ORDER BY t.id LIMIT 300);
 	v_child	bigint;
+	v_parent bigint;
 BEGIN
+	FOR v_parent IN SELECT u.task_id FROM payonce.unsettled u LIMIT 300 FOR UPDATE SKIP LOCKED LOOP
+		IF payonce.settle(p_host, ARRAY[v_parent], NULL, false) THEN
+			DELETE FROM payonce.unsettled u WHERE u.task_id = v_parent;
+		END IF;
+	END LOOP;
 	FOR v_child IN
 		SELECT c.id FROM unnest(v_new || v_old) AS c(id)
 		 WHERE (SELECT bool_and(p.status = 'SUCCEEDED')

@@ -315,8 +315,10 @@ class Proportion(Case):
         self.assertEqual(db.execute("SELECT payonce.dearest_bill('p', 'm', 'USD')"), "0.01")
         # The adopted task's real bill does.
         title.lease["token"] = title["lease_token"]
-        title.bill(0.0008)
-        self.assertEqual(Request(firm(0.001)).counts(), 0.002)
+        for bill, counted in (0.0008, 0.002), (0.01, 0.025), (None, 0.001):
+            with savepoint():
+                title.bill(bill)
+                self.assertEqual([title.counts(), Request(firm(0.001)).counts()], [bill or 0.01, counted])
 
     def test_a_bill_adds_at_most_twenty_times_its_excess(self):
         limit(100)

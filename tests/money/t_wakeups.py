@@ -135,6 +135,21 @@ class Budgets(Case):
         self.tick()
         self.assertEqual(self.count("due"), 300)
 
+    def test_a_locked_child_starts_with_the_next_tick(self) -> None:
+        self.configure(9)
+        self.order(2)
+        parent, other = self.claim()
+        children = "SELECT min(payonce.enqueue('clip', '{}', after => ARRAY[%s::bigint])) FROM generate_series(1, %s)"
+        self.db.execute(children, other["id"], 310)
+        child = self.db.execute(children, parent["id"], 1)
+        self.db.execute(children, other["id"], 310)
+        self.write([parent], MARK)
+        self.other.execute("BEGIN; SELECT payonce.cancel(%s)", child)
+        self.assertEqual(len(self.write([parent | BILL, other | MARK], {})), 2)
+        self.other.execute("ROLLBACK")
+        self.tick()
+        self.assertEqual(self.count(f"id = {child} AND status = 'PENDING'"), 1)
+
     def test_a_new_price_ends_only_the_budgets_hold(self) -> None:
         self.configure(0)
         self.order(1)

@@ -49,7 +49,7 @@ BEGIN
 	       dedupe_key = NULL, lease_owner = NULL, lease_expires_at = NULL,
 	       finished_at = clock_timestamp(), updated_at = clock_timestamp()
 	 WHERE t.id = ANY (p_ids);
-	PERFORM payonce.settle(p_host, p_ids, NULL, p_host IS NULL);
+	PERFORM payonce.settle_soon(p_host, p_ids, p_host IS NULL);
 END $$;
 
 -- Cancels the tasks that are about to be marked although nobody can receive their

@@ -231,7 +231,8 @@ BEGIN
 END $$;
 
 -- Acts on a change of excess_bills().  Most bills of a vendor that always overbills change
--- neither the ratios nor their caps; the heartbeat catches up with the amounts in between.
+-- nothing.  So the attempts are recounted only if a tiny or a huge request would count
+-- differently; the heartbeat catches up with any other change.
 CREATE OR REPLACE FUNCTION payonce.apply_bills(p_tariff text, p_before payonce.recent_bill[],
     p_after payonce.recent_bill[], p_is_revised boolean) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
@@ -322,6 +323,19 @@ CREATE OR REPLACE TRIGGER learn_from_bill
     WHEN (NEW.tariff IS NOT NULL AND coalesce(NEW.cost_actual, NEW.cost_partial)
 	IS DISTINCT FROM coalesce(OLD.cost_actual, OLD.cost_partial))
     EXECUTE FUNCTION payonce.learn_from_bill();
+
+-- An adopted task's real bill may equal the typed cost.  That is cleared just before write()
+-- stores the bill, or the trigger would see no change.
+CREATE OR REPLACE FUNCTION payonce.clear_typed_costs(p_changes payonce.change[]) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	UPDATE payonce.generation_task t SET cost_actual = NULL FROM unnest(p_changes) c
+	 WHERE t.id = c.id AND t.cost_actual = c.cost
+	   AND (c.op = 'fail' OR (c.op IN ('result', 'done') AND c.result IS NOT NULL))
+	   AND (t.status = 'SUBMITTED' AND t.decided_by IS NOT NULL AND t.result IS NULL) IS TRUE;
+END $$;
 
 -- One sentence for each model whose requests are being corrected: those of one job, or with
 -- NULL anyone's.  A model's latest bill tells which of its tariffs is in use.
