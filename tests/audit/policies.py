@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 from typing import Any
 
-from harness import installation
+from harness import installation, processes
 from harness.history import describe, tag_in
 from mocks.batch_apis import Batch, Batches, Reply
 from mocks.tls_vendor import Generation, VendorHandler
@@ -65,7 +65,10 @@ class BilledBatches(Batches):
 
 
 class PolicyHandler(VendorHandler):
-    """The word "refused" gets Anthropic's free 500, or an unexplained 403."""
+    """The word "refused" gets Anthropic's free 500, or an unexplained 403.
+
+    A request with "withheld" is billed and loses its response once its step has been replaced.
+    """
 
     server: Any
 
@@ -73,6 +76,10 @@ class PolicyHandler(VendorHandler):
         self.data = super().body()
         if self.server.batches.serve(self, self.data):
             return None
+        if b" withheld" in self.data:
+            history, tag = self.server.history, tag_in(self.data.decode())
+            history.add("withholding", tag=tag)
+            processes.wait(lambda: any(event["tag"] == tag for event in history.of("unwanted")), "the redo")
         if b" refused" not in self.data:
             return super().do_POST()
         self.server.history.add(
@@ -107,13 +114,14 @@ class Site(installation.Installation):
             [build.resolve() / "payonce", "batch", "--help", "--all"], capture_output=True, check=False, text=True
         ).stdout
         self.is_wide = "--prompt" in self.help
+        self.program = (build / "payonce").read_bytes()
         self.limit = round((4.5 + seconds // 10) * CAPPED_PRICE, 6)
         super().__init__(build, addresses=addresses)
         self.vendor.RequestHandlerClass = PolicyHandler
         self.vendor.batches = BilledBatches(self.vendor)
 
     def has(self, way: Any) -> bool:
-        return (self.is_wide or not way.is_recent) and way.flag in self.help
+        return (self.is_wide or not way.is_recent) and way.flag in self.help and way.sql in self.program
 
     def common_settings(self) -> str:
         settings: str = super().common_settings()

@@ -271,6 +271,7 @@ def run(site, seed, names, seconds, sdk, density):
             "retention",
         )
         processes.wait(traffic.repeat_expired(), "the expired orders")
+    traffic.abandon_takes()
     processes.wait(traffic.take_samples(), "the first samples")
 
     history.add("phase", name="faults")

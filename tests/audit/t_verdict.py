@@ -377,6 +377,7 @@ CASES = [
     ("paid-twice", bought_twice(is_old=True).gone().charge(31.5, task=3)),
     ("paid-twice-after-purge", bought_twice(way="batch", is_old=True).gone()),
     ("", decided()),
+    ("unwanted-purchase", decided().add(10, "unwanted", tag="tag1")),
     ("paid-twice", decided("chat")),
     ("paid-twice", decided(is_dropped=False)),
     ("paid-twice", decided(is_recorded=False)),

@@ -124,6 +124,14 @@ class Traffic:
             for tag in tags
         )
 
+    def abandon_takes(self):
+        """Before the faults, all of which these parked steps must outlast."""
+        for cancels in (False, True) * ("film" in self.mix):
+            client, order = self.draw("film")
+            order.cancels = cancels
+            self.announce(client, order)
+            self.spawn(order, self.follow, client, order, client.place(order), self.chance.uniform(0, 20), None)
+
     def draw_ways(self):
         """A way at each arrival.  Those that chance has left out come at the end."""
         unused = [name for name, way in self.mix.items() if way.share > 0]

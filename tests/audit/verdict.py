@@ -318,7 +318,10 @@ def paid_twice_after_purge(books):
 
 @check
 def unwanted_purchase(books):
-    """Nothing is first sent after it was canceled, or after its keyless caller left."""
+    """Nothing is first sent after it was canceled, or after its keyless caller left, and no replaced step again."""
+    for event in books.events["unwanted"]:
+        if len(books.of("charge", event["tag"])) > 1:
+            yield f"{books.name(event['tag'])} was replaced at {event['at']}, and bought again"
     for cancel in books.events["cancel"]:
         tag = cancel["tag"]
         if cancel["verdict"] == "canceled" and not all(

@@ -10,11 +10,11 @@ import time
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from harness import clients
+from harness import clients, processes
 from harness.clients import Answer, Call, Order
 from harness.history import describe
 from harness.installation import KINDS
-from policies import CAPPED_TOKENS
+from policies import CAPPED_TOKENS, DECIDED_KIND
 
 ANSWER = re.compile(rb"tag\d+ is charge \d+\.")
 TEXT_KINDS = ["chat", "claude"]
@@ -107,6 +107,37 @@ def by_capped(call: Call, order: Order) -> Answer:
     return Answer("over_budget")
 
 
+def by_film(call: Call, order: Order) -> dict[str, Answer]:
+    """A job in SQL under a standing decision.  Its step is made again while the first take loses its response.
+
+    With order.cancels, the job is then canceled, and later orders return to the first take.
+    """
+    db, history, (lost, redone) = call.client.db, call.site.history, order.tags
+
+    def place(tag: str) -> str:
+        step = {"kind": order.kind, "input": order.input(f"{tag} withheld" if tag == lost else tag)}
+        key = f"{call.client.name} {order.key}"
+        job: str = db.execute("SELECT payonce.enqueue_job(%s, %s)", {"steps": {"take": step}}, key)
+        call.accepted(tag, db.execute("SELECT task_id FROM payonce.job_task WHERE job_id = %s", job))
+        return job
+
+    def outcomes() -> dict[str, Answer]:
+        return {
+            tag: processes.wait(lambda tag=tag: clients.task_answer(call, order.tasks[tag]), tag) for tag in order.tags
+        }
+
+    if not order.tasks:
+        job = place(lost)
+        processes.wait(lambda: any(event["tag"] == lost for event in history.of("withholding")), "the first take")
+        place(redone)
+        history.add("unwanted", tag=lost)
+        outcomes()
+        if order.cancels:
+            db.execute("SELECT payonce.cancel_job(%s)", job)
+    place(lost if order.cancels else redone)
+    return outcomes()
+
+
 OVER_BUDGET = """(t.kind = 'capped' AND t.status = 'PENDING' AND (t.reason = 'budget' AND NOT t.due
     OR EXISTS (SELECT FROM payonce.kind_hold h WHERE h.kind = t.kind AND h.reason = 'budget')))"""
 
@@ -122,6 +153,7 @@ class Way(NamedTuple):
     is_batch: bool = False  # its rerun buys nothing, even after a purge
     is_recent: bool = False  # the releases before text batches do not have it
     flag: str = ""  # of `payonce batch`, without which a release does not have it
+    sql: bytes = b""  # likewise, a function of its schema
     ages: tuple[int, ...] = (10, 30)  # in days, of the orders that precede the run
 
 
@@ -142,6 +174,7 @@ WAYS = {
     ),
     "samples": Way(4, TEXT_KINDS, by_sampling, key_share=0, is_recent=True, ages=()),
     "capped": Way(6, ["capped"], by_capped, is_recent=True, ages=()),
+    "film": Way(0, [DECIDED_KIND], by_film, 2, sql=b"payonce.cancel_job", ages=()),
 }
 
 

@@ -84,7 +84,7 @@ class VendorHandler(Handler):
         vendor.history.add("charge", id=made.id, content=describe(getattr(made, content)), **facts)
         vendor.generations[made.id] = made
         try:
-            if vendor.responses_to_drop.acquire(blocking=False):
+            if " withheld" in json.dumps(request) or vendor.responses_to_drop.acquire(blocking=False):
                 vendor.history.add("dropped", tag=made.tag)
                 self.close_connection = True
             else:
