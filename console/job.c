@@ -146,6 +146,22 @@ put_customer(struct page *p, const char *job)
 	PQclear(res);
 }
 
+/* A cancel also reaches parked and replaced steps, which g does not count. */
+static bool
+can_cancel(struct page *p, const char *job, const struct progress *g)
+{
+	PGresult	*res;
+	bool		 has_tasks;
+
+	if (g->open > 0)
+		return true;
+	res = html_query(p, sql_chosen_tasks, 3,
+	    (const char *[]){ "", job, "cancel" });
+	has_tasks = db_i64(res, 0, "n", 0) > 0;
+	PQclear(res);
+	return has_tasks;
+}
+
 static void
 summary(struct page *p, const char *job, const struct progress *g, bool is_run)
 {
@@ -174,7 +190,7 @@ summary(struct page *p, const char *job, const struct progress *g, bool is_run)
 	html_put(p, "<input type=\"hidden\" name=\"job\" value=\"%s\">", job);
 	bulk_buttons(p, !is_run && g->failed + g->canceled > 0 ?
 	    "Retry all failed and canceled" : NULL,
-	    g->open > 0 ? "Cancel the rest" : NULL);
+	    can_cancel(p, job, g) ? "Cancel the rest" : NULL);
 	if (g->parked > 0)
 		html_put(p, "<p><a href=\"/#decide\">Resolve parked tasks</a>"
 		    "</p>");

@@ -1,5 +1,5 @@
 -- The tasks for the console's action $3, "retry" or "cancel": those listed in $1, or those of
--- job $2.  The cancel of a batch leaves its parked and removed rows alone.
+-- job $2.  The cancel of a batch or run leaves its parked and removed tasks alone.
 SELECT array_agg(id ORDER BY id) AS ids, string_agg(id::text, ' ' ORDER BY id) AS list,
        count(*) AS n,
        CASE WHEN count(job_id) = count(*) AND min(job_id) = max(job_id) THEN '/job/' || min(job_id)
@@ -10,5 +10,7 @@ SELECT array_agg(id ORDER BY id) AS ids, string_agg(id::text, ' ' ORDER BY id) A
 	 WHERE job_id = $2 AND status NOT IN ('SUCCEEDED', 'OUTCOME_UNKNOWN')
 	   AND (status IN ('FAILED', 'CANCELED')) = ($3 = 'retry')
 	UNION ALL
-	SELECT payonce.open_tasks($2)
-	 WHERE $3 = 'cancel' AND NOT EXISTS (SELECT FROM payonce.batch_task WHERE job_id = $2)))
+	SELECT id FROM payonce.open_tasks($2) id JOIN payonce.generation_task USING (id)
+	 WHERE $3 = 'cancel' AND cancel_requested_at IS NULL
+	   AND NOT EXISTS (SELECT FROM payonce.run WHERE job_id = $2)
+	   AND NOT EXISTS (SELECT FROM payonce.batch_task WHERE job_id = $2)))

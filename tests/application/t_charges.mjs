@@ -55,6 +55,8 @@ try {
 	await picture("jobs");
 	await ann.visit(`${admin.origin}/job/5`);
 	await ann.sees("main", /Customer: ann/);
+	await ann.click(".card [value=cancel]");
+	await ann.sees("main", /Tasks to cancel: 1\b/);
 
 	// A standing decision covers all three lost clips, and buys only the wanted one.
 	appendFileSync(`${dir}/payonce.conf`, "unknown { by = admin  action = requeue  below = 1  per_day = 10 }\n");
