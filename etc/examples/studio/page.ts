@@ -63,8 +63,8 @@ function card(f: Film, left: number | null): string {
     <p id="cost-${f.id}" class="cost">${usd(f.spent)} spent${rest.join("")}</p>
     <p id="charged-${f.id}" class="charged">Charged to you: <b>${usd(f.charged)}</b></p>
     <div id="cancel-${f.id}" class="cancel">${cancelForm(f)}</div>
-    <div id="again-${f.id}">${againForms(f, left).join("")}</div>
-    <div id="parked-${f.id}">${f.parked.map(decision).join("")}</div></article>`;
+    <div id="parked-${f.id}">${f.parked.map(decision).join("")}</div>
+    <div id="again-${f.id}">${againForms(f, left).join("")}</div></article>`;
 }
 
 // The script fetches the page each second, and replaces the elements with an id that have changed.
