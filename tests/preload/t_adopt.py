@@ -109,7 +109,7 @@ class Adoption(testcase.TestCase):
         )
         # Advice repeats the command line, so the keys must not be in it.
         (rig.dir / "each.sh").write_text(text)
-        first = self.shell('test -z "$OPENAI_API_KEY$OPENAI_BASE_URL" && sh each.sh')
+        first = self.shell('test -z "$OPENAI_API_KEY$OPENAI_BASE_URL" && sh each.sh && rm each.sh')
         self.assertEqual(statuses(first), [200] * 4 * len(ALL))
         self.assertEqual(
             re.findall(r"adopted the program's key for (\w+)", self.err), ["fal", "openai", "gemini", "elevenlabs"]
