@@ -104,6 +104,21 @@ class Budgets(Case):
         self.tick()
         self.assertEqual([self.count("due"), self.work()], [300, 2])
 
+    def test_a_heartbeat_wakes_tasks_only_if_money_is_free(self) -> None:
+        self.configure(1, customer="*")
+        self.order(4)
+        lost, *others = self.claim()
+        self.write([lost], MARK)
+        self.write([lost], {"op": "park", "reason": "no_answer"})
+        self.write(others, MARK | {"cost": None})
+        self.write(others, RELEASE)
+        heartbeat = "SELECT payonce.host_seen('a', 'box', 1, '1', '{}')"
+        self.db.execute(heartbeat)
+        self.assertEqual(self.count("NOT due"), 3)
+        self.db.execute("SELECT payonce.resolve(%s, 'failed', 'ann', 'why', cost => 0)", lost["id"])
+        self.db.execute(heartbeat)
+        self.assertEqual(self.work(), 2)
+
     def test_urgent_tasks_are_woken_first(self) -> None:
         self.configure(0, customer="*")
         self.order(250)

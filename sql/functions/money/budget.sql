@@ -193,14 +193,15 @@ BEGIN
 		 -- customers may stand here, and each takes a millisecond.
 		 WHERE a.waits_for IS NOT NULL
 		   AND (a.since <> payonce.period_start(g.per)
-		    OR u.reserved <= 0 OR u.free >= a.waits_for)
+		    OR u.reserved <= 0 OR (u.free > 0 AND u.free >= a.waits_for))
 		   FOR UPDATE OF a SKIP LOCKED
 	LOOP
 		b := v.budget_row;
 		UPDATE payonce.alert a SET waits_for = NULL
 		 WHERE (a.budget, a.customer, a.since, a.step)
 			= (v.budget, v.customer, v.since, v.step);
-		CONTINUE WHEN NOT v.is_current OR v.free < v.waits_for;
+		-- waits_for is 0 while a kind has no usual cost, and nothing must loop then.
+		CONTINUE WHEN NOT v.is_current OR v.free <= 0 OR v.free < v.waits_for;
 		b.customer := v.owner;
 		-- One task more than fits is woken, since its refusal sets waits_for again.
 		PERFORM payonce.wake_tasks(p_host, b, floor(v.free / nullif(v.waits_for, 0)) + 1);

@@ -86,7 +86,7 @@ RETURNS int LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	b	payonce.budget := (SELECT o FROM payonce.budget o WHERE o.name = t.wait_budget);
-	v_ids	bigint[] := '{}';
+	v_ids	bigint[] := '{}'::bigint[];
 	v_count	int;
 BEGIN
 	IF b.name IS NULL THEN

@@ -84,7 +84,7 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	-- One transaction may change the limits of many customers.
-	v_woken		int := coalesce(nullif(current_setting('payonce.woken', true), ''), '0');
+	v_woken		int := coalesce(nullif(current_setting('payonce.woken', true), '')::int, 0);
 	v_reason	text := CASE WHEN p_count IS NOT NULL THEN 'budget' END;
 	v_wakeup	bigint;
 BEGIN
