@@ -78,7 +78,7 @@ class Corrections(TestCase):
         out = finish(self.h.start(*batch), 1)
         self.assertEqual(len(self.vendor.charges), 3, out)
         self.assertRegex(flat(self.h.verb("catalog")), r" 3 \$1.18 \$1.76 \+50.0 % .* 50 % more than it quoted")
-        job = re.search(r"job (\d+)", out)[1]
+        job = re.search(r"job +(\d+)", out)[1]
         self.assertRegex(
             flat(self.h.verb("show", "--job", job)),
             r"3 requests were estimated at \$1.18 and billed at \$1.76 \(\+50.0 %\).* \$0.588 \$0.392 \+50.0 %",
