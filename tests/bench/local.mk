@@ -27,6 +27,7 @@ bench: all $(bench_programs)
 
 EXTRA_DIST += \
 	tests/bench/README.md \
+	tests/bench/bench_backlog.py \
 	tests/bench/bench_batch_enqueue.py \
 	tests/bench/bench_batch_large.py \
 	tests/bench/bench_batch_pace.py \
@@ -34,6 +35,7 @@ EXTRA_DIST += \
 	tests/bench/bench_commands.py \
 	tests/bench/bench_history.py \
 	tests/bench/bench_instance.py \
+	tests/bench/bench_instructions.py \
 	tests/bench/bench_preload.py \
 	tests/bench/bench_reconcile.py \
 	tests/bench/bench_runs.py \
@@ -41,6 +43,8 @@ EXTRA_DIST += \
 	tests/bench/bench_vendor_batch_pictures.py \
 	tests/bench/console.sh \
 	tests/bench/gateway.sh \
+	tests/bench/peer/dbos.mjs \
+	tests/bench/peer/generation.mjs \
 	tests/bench/peer/graphile.mjs \
 	tests/bench/peer/package-lock.json \
 	tests/bench/peer/package.json \
