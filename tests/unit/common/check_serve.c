@@ -68,6 +68,7 @@ START_TEST(shipped_files)
 	char *error = NULL;
 	size_t i;
 
+	ck_assert_uint_gt(conf->nproviders, 0);
 	for (i = 0; i < conf->nproviders; i++) {
 		p = conf->providers[i].provider;
 		/* t_providers.py checks which files these are. */
@@ -152,6 +153,35 @@ START_TEST(hosts_and_paths)
 }
 END_TEST
 
+START_TEST(a_nested_id_replaces_only_itself)
+{
+	static const char *const cases[][2] = {
+		{ "{}", "{\"data\":{\"task_id\":\"4\"}}" },
+		{ "{\"data\":null}", "{\"data\":{\"task_id\":\"4\"}}" },
+		{ "{\"data\":[1]}", "{\"data\":{\"task_id\":\"4\"}}" },
+		{ "{\"a\":1}", "{\"data\":{\"task_id\":\"4\"},\"a\":1}" },
+		{ "{\"data\":{\"a\":\"}\"}}",
+		    "{\"data\":{\"task_id\":\"4\",\"a\":\"}\"}}" },
+		{ "{\"data\":{\"a\":1,\"task_id\":{\"b\":2}},\"c\":3}",
+		    "{\"data\":{\"a\":1,\"task_id\":\"4\"},\"c\":3}" }
+	};
+	struct conf *conf = tool_conf("");
+	struct buf b;
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+		const struct served_state state = { .id = "4", .base = "",
+		    .body = cases[i][0] };
+
+		buf_init(&b, 1 << 16);
+		ck_assert_int_eq(provider_write_state(tool_provider(conf,
+		    "kling"), &state, &b), 0);
+		ck_assert_str_eq(buf_text(&b), cases[i][1]);
+		buf_done(&b);
+	}
+	conf_free(&conf);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -160,6 +190,7 @@ main(void)
 
 	tcase_add_test(tc, shipped_files);
 	tcase_add_test(tc, hosts_and_paths);
+	tcase_add_test(tc, a_nested_id_replaces_only_itself);
 	suite_add_tcase(s, tc);
 	return suite_run(s);
 }
