@@ -46,10 +46,13 @@ def phase(site: Installation, title: str, statement: str) -> None:
 
     def act() -> None:
         site.db.execute(statement)
-        quiet = 0
+        query, quiet = IS_MOVING, 0
+        # Releases before 0.11 wake all tasks in that statement.
+        if site.db.execute("SELECT to_regclass('payonce.wakeup')"):
+            query += " OR EXISTS (SELECT FROM payonce.wakeup)"
         while quiet < 5:
             time.sleep(1)
-            quiet = 0 if site.db.execute(IS_MOVING) == "t" else quiet + 1
+            quiet = 0 if site.db.execute(query) == "t" else quiet + 1
 
     actor, calls, began = threading.Thread(target=act), [], time.monotonic()
     actor.start()
