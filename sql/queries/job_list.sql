@@ -1,4 +1,4 @@
--- Page $1 of the jobs, with one row more.
+-- Page $1 of the jobs, with one row more.  A batch with unusable answers is no success.
 SELECT j.id,
        coalesce(r.client, j.out_path, substring(j.dedupe_key FROM '^batch (.+)'),
 	   j.dedupe_key) AS dedupe_key,
@@ -12,7 +12,9 @@ SELECT j.id,
 	 ORDER BY id DESC
 	 LIMIT 31 OFFSET 30 * ($1::bigint - 1)) j
  CROSS JOIN LATERAL (
-	SELECT count(*) AS total, payonce.combined_status(array_agg(DISTINCT status)) AS status,
+	SELECT count(*) AS total,
+	       nullif(payonce.combined_status(array_agg(DISTINCT status)),
+		   CASE WHEN count(fault) > 0 THEN 'SUCCEEDED' END) AS status,
 	       count(*) FILTER (WHERE status = 'SUCCEEDED' AND fault IS NULL) AS done,
 	       concat_ws(', ', nullif(count(*) FILTER (WHERE status = 'FAILED'), 0) || ' failed',
 		   nullif(count(fault), 0) || ' unusable') AS failed
