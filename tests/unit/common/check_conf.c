@@ -182,7 +182,7 @@ static const struct {
 	    "url, base64" },
 	{ P("result { min = -1 }"), "result.min: expected a whole number" },
 	{ P("cost { at = never value = '/a' }"), "cost.at: expected submit, "
-	    "poll or result" },
+	    "poll, result or both" },
 	{ P("cost { price = {'m: x=y'} }"), "cost.price: expected "
 	    "'[YYYY-MM-DD]" },
 	{ P("cost { price = {'2026-02-30x m: 1'} }"), "cost.price: expected "
