@@ -46,7 +46,7 @@ GRANT EXECUTE ON FUNCTION
     payonce.attach(bytea, text), payonce.attach(bytea, text, text), payonce.attach_part,
     payonce.batch_begin, payonce.batch_add, payonce.batch_end,
     payonce.batch_expect, payonce.batch_read, payonce.row_digest,
-    payonce.batch_limit, payonce.batch_limit_name,
+    payonce.batch_limit, payonce.batch_limit_name, payonce.awaits_wakeup,
     payonce.batch_match, payonce.batch_kept, payonce.move_takes,
     payonce.number_takes, payonce.batch_takes, payonce.refused_like,
     payonce.batch_misread, payonce.batch_waiting, payonce.batch_signed_anew,

@@ -338,6 +338,15 @@ class Rechecks(Case):
         self.assert_delivered()
 
 
+class Limits(Case):
+    def test_an_applications_batch_ends_at_its_limit(self):
+        (site.work / f"{self.name}.csv").write_text(f"name,prompt\na,{self.name}a\nb,{self.name}b\n")
+        command = site.top / "bin/payonce", "-d", site.cluster.conninfo("app"), *self.words
+        status, out = processes.run(*command, "--yes", "--max-spend", "1.5", check=False)
+        self.assertEqual((status, clips.bills[f"{self.name}a"] + clips.bills[f"{self.name}b"]), (1, 1), out)
+        self.assertNotIn("permission denied", out)
+
+
 class Failures(Case):
     def test_a_wrong_model_is_corrected_and_not_retried(self):
         out = self.batch("--model", "typo")

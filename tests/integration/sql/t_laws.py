@@ -8,6 +8,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import subprocess
 import unittest
 
@@ -471,6 +472,24 @@ class FreeSteps(Case):
 
 
 class Applications(Case):
+    def test_the_commands_queries_call_only_granted_functions(self):
+        # Only a private instance runs these, as the schema's owner.
+        private = "batch_twins", "drain_calls", "ending_open"
+        queries = [query for query in (LIB / "../../sql/queries").glob("*.sql") if query.stem not in private]
+        self.assertTrue(queries)
+        for query in queries:
+            role = "payonce_app" if query.name.startswith("batch_") else "payonce_operator"
+            names = re.findall(r"payonce\.(\w+)\(", query.read_text())
+            denied = db.rows(
+                """SELECT proname FROM pg_proc WHERE pronamespace = 'payonce'::regnamespace
+                AND proname = ANY (string_to_array(%s, ' ')) GROUP BY proname
+                HAVING NOT bool_or(has_function_privilege(%s, oid, 'EXECUTE'))""",
+                " ".join(names),
+                role,
+            )
+            with self.subTest(query.name):
+                self.assertEqual(denied, [])
+
     def test_the_decider_may_list_and_decide_and_no_more(self):
         task = Task("mark", "park")
         self.assertEqual(
