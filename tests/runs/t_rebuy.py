@@ -115,6 +115,16 @@ class Decision(TestCase):
             self.assertNotIn(QUESTION, screen)
         self.assertEqual(json.loads(rebuy("--json")), {"decision": None})
 
+    def test_a_canceled_runs_parked_call_is_bought_on_request(self):
+        self.errors.append((500, "server_error"))
+        run_rig.finish(site.start(*self.command(), keys=KEYS))
+        parked = json.loads(run_rig.finish(site.payonce("parked", "--json"))[0])
+        run_rig.finish(site.payonce("cancel", "--job", str(parked["job_id"])), 1)
+        for _ in range(2):
+            out, _ = run_rig.finish(site.start(*self.command("--retry-parked", "--yes"), keys=KEYS))
+            self.assertIn("200 gen", out)
+        self.assertEqual(len(self.charges), 2)
+
     def test_the_command(self):
         rebuy(*rebuy().splitlines()[-1].split()[2:])
         self.assertRegex(rebuy("yes", "--below", "0.05"), r"(?s)less than \$0.05.*\$2.00 a day")
