@@ -114,12 +114,16 @@ stop_watch_db(struct super *super)
 	if (super->stops_without_db ||
 	    mono_left_ms(super->stop_db_deadline) > 0)
 		return;
-	log_info("stopping: no longer waiting for the database, which has been "
-	    "down for %d s", DB_DOWN_MS / 1000);
+	log_info("stopping: the database has been down for %d s; now waiting "
+	    "only for paid responses and their files", DB_DOWN_MS / 1000);
 	super->stops_without_db = true;
 }
 
-/* Whether a worker still waits for a paid response, or saves its files. */
+/*
+ * Whether a worker still waits for a paid response, or has files to save.  The
+ * links of a synchronous response may expire before the next start, and their
+ * download begins only after a commit.
+ */
 static bool
 has_paid_work(struct super *super)
 {
@@ -134,6 +138,10 @@ has_paid_work(struct super *super)
 		case TS_STORE_WAIT:
 		case TS_STORE:
 			return true;
+		case TS_SAVING_SYNC:
+			if (t->report.has_links)
+				return true;
+			break;
 		default:
 			break;
 		}

@@ -164,7 +164,7 @@ report_note(struct worker *w, const struct job *j, int permille,
 void
 report_result(struct worker *w, const struct job *j, const char *result,
     size_t len, const char *cost, const char *currency,
-    int64_t fetch_within_ms)
+    int64_t fetch_within_ms, bool has_links)
 {
 	const struct msg_result m = {
 		.task = j->task,
@@ -173,6 +173,7 @@ report_result(struct worker *w, const struct job *j, const char *result,
 		.cost = mp_str(cost),
 		.currency = mp_str(currency),
 		.fetch_within_ms = fetch_within_ms,
+		.has_links = has_links,
 	};
 
 	REPORT(w, j, result, &m);

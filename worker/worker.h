@@ -207,7 +207,7 @@ void	report_quota(struct worker *, const struct job *, const struct quota *);
 void	report_account(struct worker *, const struct job *, const char *note);
 void	report_result(struct worker *, const struct job *, const char *result,
 	    size_t len, const char *cost, const char *currency,
-	    int64_t fetch_within_ms);
+	    int64_t fetch_within_ms, bool has_links);
 void	report_done(struct worker *, const struct job *, const char *result,
 	    size_t len, const char *cost, const char *currency);
 /* result: the provider's answer for the row, or NULL */

@@ -424,6 +424,7 @@ on_result(struct child *c, const struct frame *f)
 	if (c->pool->role == ROLE_SUBMIT)
 		t->report.class = RECEIPT_RESULT;
 	t->report.fetch_ms = m.fetch_within_ms;
+	t->report.has_links = m.has_links;
 	err = mp_dup_opt(m.result, &t->report.result);
 	if (err == 0)
 		err = take_cost(t, m.cost, m.currency);

@@ -600,7 +600,7 @@ poll_save(struct poll_task *t, struct body *body, struct poll_verdict *v)
 	poll_set_state(t, POLL_STATE_SAVING);
 	report_result(w, &t->job, t->final->result,
 	    strlen(t->final->result), t->cost, t->currency,
-	    provider_fetch_within_ms(w->provider));
+	    provider_fetch_within_ms(w->provider), false);
 }
 
 /* poll_reminted() goes on with new URLs, or without when v is NULL. */
@@ -663,7 +663,8 @@ poll_done(struct poll_task *t)
 		    t->currency);
 	} else if (text != NULL) {
 		poll_set_state(t, POLL_STATE_SAVING);
-		report_result(t->p->w, &t->job, text, len, NULL, NULL, -1);
+		report_result(t->p->w, &t->job, text, len, NULL, NULL, -1,
+		    false);
 	} else
 		poll_saved(t);
 	mem_free(text);

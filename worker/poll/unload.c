@@ -246,7 +246,8 @@ send_part(struct poll_task *t, const char *part)
 {
 	INJECT("poll.done");
 	poll_set_state(t, POLL_STATE_SAVING);
-	report_result(t->p->w, &t->job, part, strlen(part), NULL, NULL, -1);
+	report_result(t->p->w, &t->job, part, strlen(part), NULL, NULL, -1,
+	    false);
 }
 
 void

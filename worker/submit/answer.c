@@ -374,6 +374,15 @@ submit_check_verdict(struct submit *s)
 	}
 }
 
+static bool
+has_links(const struct poll_verdict *v)
+{
+	for (size_t i = 0; i < v->nartifacts; i++)
+		if (strcmp(v->artifacts[i].encoding, "url") == 0)
+			return true;
+	return false;
+}
+
 /* A result without files is saved by the commit that ends its task. */
 static bool
 submit_report_done(struct submit *s)
@@ -448,7 +457,8 @@ submit_apply(struct submit *s, const struct outcome *o)
 		report_result(s->w, &s->job, s->final.result,
 		    strlen(s->final.result), s->facts.cost,
 		    s->facts.currency,
-		    provider_fetch_within_ms(s->w->provider));
+		    provider_fetch_within_ms(s->w->provider),
+		    has_links(&s->final));
 		break;
 	case OUTCOME_REJECTED:
 	case OUTCOME_THROTTLED:
@@ -554,7 +564,7 @@ submit_on_fetch(void *arg, enum fetch_event event)
 	    fetch_entries(s->fetch), &text, &len) == 0) {
 		if (fetch_has_loss(s->fetch))
 			report_result(s->w, &s->job, text, len, NULL, NULL,
-			    -1);
+			    -1, false);
 		else
 			report_done(s->w, &s->job, text, len, NULL, NULL);
 		mem_free(text);
