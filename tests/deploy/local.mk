@@ -12,6 +12,16 @@ EXTRA_DIST += \
 	tests/deploy/cli-image \
 	tests/deploy/debian \
 	tests/deploy/engine.py \
+	tests/deploy/engines \
+	tests/deploy/guest/agent.py \
+	tests/deploy/guest/build.py \
+	tests/deploy/guest/checks.py \
+	tests/deploy/guest/postgres-entry \
+	tests/deploy/guest/prepare.sh \
+	tests/deploy/guest/stack.py \
+	tests/deploy/guest/steps.py \
+	tests/deploy/guest/vm.py \
+	tests/deploy/guest/wrapper.py \
 	tests/deploy/in-root \
 	tests/deploy/systemd \
 	tests/deploy/systemd-guest.sh \
