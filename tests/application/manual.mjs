@@ -14,8 +14,9 @@ const root = process.argv[2];
 const read = (path) => readFileSync(root + path, "utf8");
 const bill = () => ["flux", "veo", "speech"].map((model) =>
     charges(`${root}/bill`).filter((row) => row.model.includes(model)).length);
-// t_studio.mjs follows the sections before the installation.
-const blocks = manual.slice(manual.findIndex(([title]) => title === "Install payonce"));
+// t_studio.mjs follows the sections before the installation, and the last one.
+const startOf = (section) => manual.findIndex(([title]) => title === section);
+const blocks = manual.slice(startOf("Install payonce"), startOf("Add steps once a plan is known"));
 
 // The host has its own process ids, and all its processes end with the first.
 const host = spawn("unshare", ["--mount", "--pid", "--fork", "--kill-child", `--mount-proc=${root}/proc`,
