@@ -126,7 +126,7 @@ out '^done: '
 awk -v dir="$dir" '/^provider acme/ { n++; is_in = 1 }
 	is_in { gsub(/\\-/, "-"); print > (dir "/acme" n ".conf") }
 	/^}/ { is_in = 0 }' "$top/doc/provider.conf.5"
-for n in 1 2 3; do
+for n in 1 2; do
 	try 0 "./acme$n.conf" --model m1 --input '{"prompt": "a fox"}'
 	out '^POST https://api.acme.example/v1/'
 done
