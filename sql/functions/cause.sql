@@ -119,13 +119,16 @@ BEGIN
 		AND (NOT r.is_open AND r.updated_at >= p_since
 		AND r.key_digest IS NOT NULL) IS NOT TRUE THEN NULL
 	    WHEN c.cause = 'match' THEN 'match'
-	    WHEN c.cause = 'running' AND t.cancel_requested_at IS NULL THEN 'adopt'
+	    WHEN c.cause = 'running' AND w.is_wanted THEN 'adopt'
 	    WHEN c.cause IN ('absent', 'lost', 'no_poll', 'lagging', 'lagging_search') THEN CASE
-		WHEN t.cancel_requested_at IS NULL THEN 'requeue' ELSE 'failed' END
+		WHEN w.is_wanted THEN 'requeue' ELSE 'failed' END
 	    END, r.match
 	  FROM payonce.generation_task t
 	  LEFT JOIN payonce.recheck r ON r.task_id = t.id AND r.token = t.lease_token,
-	       payonce.parked_cause(t) c(cause)
+	       payonce.parked_cause(t) c(cause),
+	       -- If a stopped run's parked call were given up, the rerun would buy it unasked.
+	       LATERAL (SELECT t.cancel_requested_at IS NULL OR (t.cancel_requested_at > t.parked_at
+		   AND payonce.run_of(t.dedupe_key) IS NOT NULL)) w(is_wanted)
 	 WHERE t.id = ANY (payonce.deciding_tasks(p_ids)) AND t.status = 'OUTCOME_UNKNOWN'
 	 ORDER BY t.id;
 END $$;

@@ -120,6 +120,9 @@ class Decision(TestCase):
         run_rig.finish(site.start(*self.command(), keys=KEYS))
         parked = json.loads(run_rig.finish(site.payonce("parked", "--json"))[0])
         run_rig.finish(site.payonce("cancel", "--job", str(parked["job_id"])), 1)
+        _, err = run_rig.finish(site.start(*self.command("--retry-parked"), keys=KEYS), 1)
+        self.assertIn("possibly billed already", err)
+        self.assertEqual(len(self.charges), 1)
         for _ in range(2):
             out, _ = run_rig.finish(site.start(*self.command("--retry-parked", "--yes"), keys=KEYS))
             self.assertIn("200 gen", out)
