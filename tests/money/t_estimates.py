@@ -33,9 +33,9 @@ def price(rules, *others):
     db.execute("SELECT payonce.store_prices(%s)", {"p": [None, *others, ["m", "9999", rules, 0, 1]]})
 
 
-def buy(seconds, bill, op="done", tariff="t", is_canceled=False):
+def buy(seconds, bill, op="done", tariff="t", is_canceled=False, **members):
     """The vendor's quote has nothing to do with its bill."""
-    task = db.execute("SELECT payonce.enqueue('clip', %s)", {"seconds": seconds})
+    task = db.execute("SELECT payonce.enqueue('clip', %s)", {"seconds": seconds} | members)
     (lease,) = claim()
     mark = {"op": "mark", "cost": 7, "currency": "USD", "is_quoted": True, "tariff": tariff}
     end = {"op": op, "cost": bill, "currency": "USD", "reason": "failed_by_provider"}
@@ -66,11 +66,12 @@ class Case(TestCase):
         self.addCleanup(db.execute, "ROLLBACK")
         price("cost=0.08*/seconds")
 
-    def shown(self, seconds):
+    def shown(self, seconds, **members):
         """quote() serves --dry-run and the task API."""
-        (estimate,) = db.rows("SELECT * FROM payonce.estimate('clip', %s)", {"seconds": seconds})
-        self.assertEqual(db.rows("SELECT * FROM payonce.quote('clip', %s, NULL)", {"seconds": seconds}), [estimate])
-        self.assertEqual(job(one=clip(seconds))["cost"], estimate["cost"])
+        request = {"seconds": seconds} | members
+        (estimate,) = db.rows("SELECT * FROM payonce.estimate('clip', %s)", request)
+        self.assertEqual(db.rows("SELECT * FROM payonce.quote('clip', %s, NULL)", request), [estimate])
+        self.assertEqual(job(one={"kind": "clip", "input": request})["cost"], estimate["cost"])
         return estimate["cost"], estimate["based_on"]
 
 
@@ -147,6 +148,46 @@ class Scaling(Case):
         self.assertEqual(db.execute(f"SELECT (payonce.resend_price(t)).cost {row}", task), "0.8")
         db.execute("SELECT payonce.recollect('a', ARRAY[%s::bigint], '{1}', '{sent}', '{0}')", task)
         self.assertEqual(db.execute(f"SELECT cost_estimated {row}", task), "0.8")
+
+
+class LooseFormulas(Case):
+    """The vendor charges 0.08 for a second, but the formula does not fit every request."""
+
+    def check(self, rules, bought, **asked):
+        price(rules)
+        for _ in range(3):
+            buy(bill=0.4, **bought)
+        self.assertEqual(self.shown(10, **asked), (0.8, "the price list"))
+        self.assertEqual(self.shown(**bought)[0], 0.4)
+
+    def test_a_default_that_is_the_maximum(self):
+        self.check("bound=0.08*/seconds|15", {"seconds": None})
+
+    def test_a_line_for_the_worst_case(self):
+        self.check("bound=0.08*/seconds\n/shots=* bound=1.2", {"seconds": 5, "shots": 2})
+
+    def test_an_approximate_line(self):
+        self.check("bound=0.08*/seconds\n/video=* about=0.1", {"seconds": 5, "video": "v"})
+
+    def test_one_line_for_several_values(self):
+        self.check("/quality=high,auto bound=0.08*/seconds", {"seconds": 10, "quality": "auto"}, quality="high")
+
+    def test_an_option_that_the_bound_includes(self):
+        self.check("bound=0.08*/seconds", {"seconds": 10, "audio": False}, audio=True)
+
+    def test_bytes_in_place_of_characters(self):
+        self.check("bound=0.08*length:/text", {"seconds": None, "text": "こんにちは"}, text="Hello, Ann")
+
+    def test_a_discount_lowers_a_bound_for_any_length(self):
+        price("bound=0.08*/seconds|5")
+        buy_three(0.064, prompt="a fox", audio=True)
+        self.assertEqual([self.shown(seconds)[0] for seconds in (2, None, 10)], [0.128, 0.32, 0.64])
+
+    def test_other_bills_scale_every_line(self):
+        for key, rate, expected in ("bound", 0.12, 3), ("cost", 0.064, 1.6), ("about", 0.064, 1.6):
+            price(f"{key}=0.08*/seconds\n/size=4k {key}=0.2*/seconds")
+            buy_three(rate)
+            self.assertEqual(self.shown(10, size="4k")[0], expected)
 
 
 class Jobs(Case):

@@ -3,9 +3,39 @@
 -- A vendor may bill more or less than its documented formula gives, so recent bills scale
 -- that formula.  Limits have their own, more cautious correction (correction.sql).
 
--- How a model's bills compare with its formula: {ratio, bills, rules}.  NULL if the model is
--- priced by tokens, the kind has an estimate, or there are fewer than three bills since the
--- price last changed.
+-- A bound assumes the worst about whatever a request leaves open, so some requests cost less
+-- even at true prices.  This array has what may bring a request closer to its bound: its line
+-- of the price list, the members that it states for that line, and the options that it turns on.
+CREATE OR REPLACE FUNCTION payonce.price_traits(p_line text, p_input jsonb) RETURNS jsonb
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_traits	jsonb := jsonb_build_array(p_line);
+	v_member	record;
+	v_value		text;
+BEGIN
+	FOR v_member IN
+		SELECT m[1] = 'length:' AS counts_bytes, m[2] AS path, m[3] = '=' AS is_condition
+		  FROM regexp_matches(p_line, '(^|[ =*+]|\w+:)/([^ =*+|]+)(=?)', 'g') m
+	LOOP
+		v_value := p_input #>> string_to_array(v_member.path, '/');
+		CONTINUE WHEN v_value IS NULL;
+		-- In other scripts than Latin, bytes overstate the billed characters.
+		CONTINUE WHEN v_member.counts_bytes AND octet_length(v_value) > 1.1 * length(v_value);
+		IF v_member.is_condition THEN
+			v_traits := v_traits || to_jsonb(v_member.path || '=' || md5(v_value));
+		ELSE
+			v_traits := v_traits || to_jsonb(v_member.path);
+		END IF;
+	END LOOP;
+	RETURN v_traits || jsonb_path_query_array(p_input, '$.keyvalue() ? (@.value == true).key',
+	    silent => true);
+END $$;
+
+-- How a model's bills compare with its formula: {rules, bills: [{ratio, traits}]}.  A bill has
+-- traits if a loose formula may explain its ratio.  NULL if the model is priced by tokens, the
+-- kind has an estimate, or there are fewer than three bills since the price last changed.
 CREATE OR REPLACE FUNCTION payonce.formula_scale(p_kind text, p_model text) RETURNS jsonb
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
@@ -34,18 +64,20 @@ BEGIN
 
 	RETURN (WITH bill AS (
 		SELECT payonce.full_price(t.cost_actual, t.id, t.kind, t.submit_started_at)
-		    / f.cost AS ratio,
+		    / f.cost AS ratio, f.is_firm, f.line, i.input,
 		    -- The tariff also covers the settings by which a bill is read.
 		    t.tariff <> first_value(t.tariff) OVER (PARTITION BY t.cost_source
 			ORDER BY t.submit_started_at DESC) AS is_outdated
-		  FROM payonce.generation_task t,
-		       payonce.rules_estimate(v_entry.rules, coalesce(t.sent_input, t.input)) f
+		  FROM payonce.generation_task t, coalesce(t.sent_input, t.input) i(input),
+		       payonce.rules_estimate(v_entry.rules, i.input) f
 		 WHERE t.id = ANY (v_sample) AND t.provider = k.provider
 		   AND coalesce(t.currency, 'USD') = 'USD' AND t.cancel_requested_at IS NULL
 		   AND t.submit_started_at >= v_entry.changed_at
 		   AND to_char(t.submit_started_at AT TIME ZONE 'UTC', 'YYYY-MM-DD') >= v_dated)
-	    SELECT jsonb_build_object('rules', v_entry.rules, 'bills', count(*),
-		'ratio', percentile_cont(0.5) WITHIN GROUP (ORDER BY b.ratio))
+	    SELECT jsonb_build_object('rules', v_entry.rules, 'bills', jsonb_agg(jsonb_build_object(
+		'ratio', b.ratio,
+		'traits', CASE WHEN NOT b.is_firm OR (b.ratio < 1 AND b.line ~ '(^| )bound=')
+		    THEN payonce.price_traits(b.line, b.input) END)))
 	      FROM bill b WHERE b.ratio IS NOT NULL AND b.is_outdated IS NOT TRUE
 	    HAVING count(*) >= 3);
 END $$;
@@ -57,11 +89,15 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	v_ratio		numeric := (p_scale->'ratio')::numeric;
-	v_percent	numeric := trim_scale(payonce.difference(1, v_ratio));
+	v_is_firm	boolean;
+	v_line		text;
+	v_traits	jsonb := '[]'::jsonb;
+	v_bills		bigint;
+	v_ratio		numeric;
+	v_percent	numeric;
 BEGIN
 	IF p_scale IS NOT NULL AND p_input IS NOT NULL THEN
-		SELECT f.cost INTO cost FROM payonce.rules_estimate(
+		SELECT f.cost, f.is_firm, f.line INTO cost, v_is_firm, v_line FROM payonce.rules_estimate(
 		    ARRAY(SELECT jsonb_array_elements_text(p_scale->'rules')), p_input) f;
 	END IF;
 	IF cost IS NULL THEN
@@ -71,11 +107,19 @@ BEGIN
 	END IF;
 	currency := 'USD';
 	based_on := 'the price list';
-	IF v_percent <> 0 THEN
+	-- A bill with traits changes a firm price only if it has all of this request's.
+	IF v_is_firm AND p_scale @? '$.bills[*].traits ? (@ != null)' THEN
+		v_traits := payonce.price_traits(v_line, p_input);
+	END IF;
+	SELECT count(*), percentile_cont(0.5) WITHIN GROUP (ORDER BY b.ratio) INTO v_bills, v_ratio
+	  FROM jsonb_to_recordset(p_scale->'bills') b(ratio float8, traits jsonb)
+	 WHERE b.traits IS NULL OR b.traits @> v_traits;
+	v_percent := trim_scale(payonce.difference(1, v_ratio));
+	IF v_bills >= 3 AND v_percent <> 0 THEN
 		cost := trim_scale(round(cost * v_ratio, 9));
 		based_on := format('the price list, %s by %s %% to match %s bills',
 		    CASE WHEN v_percent > 0 THEN 'raised' ELSE 'lowered' END, abs(v_percent),
-		    p_scale->'bills');
+		    v_bills);
 	END IF;
 END $$;
 

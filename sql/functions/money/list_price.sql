@@ -188,7 +188,7 @@ END $$;
 
 -- What these lines give for an input, in USD.  is_firm: the request determines the amount.
 CREATE OR REPLACE FUNCTION payonce.rules_estimate(p_rules text[],
-    p_input jsonb, OUT cost numeric, OUT is_firm boolean)
+    p_input jsonb, OUT cost numeric, OUT is_firm boolean, OUT line text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
@@ -225,6 +225,7 @@ BEGIN
 				cost := CASE WHEN cost > 0 AND cost < 1000000
 				    THEN trim_scale(cost) END;
 				is_firm := cost > 0 AND v_key IN ('cost', 'bound');
+				line := v_line;
 				RETURN;
 			END IF;
 		END LOOP;
