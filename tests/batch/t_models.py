@@ -119,6 +119,8 @@ class Models(TestCase):
         self.assertNotIn("base URL", first)
         self.assertNotIn("1 row failed:", second)
         self.assertIn("a content filter refused 1 row earlier", second)
+        for said in first, second:
+            self.assertEqual(said.partition("ROW  TASK")[2].count("Rejected by the safety"), 1)
 
     def test_a_date_only_warns(self):
         def settings(days, successor="new"):

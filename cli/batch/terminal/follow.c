@@ -44,8 +44,8 @@ static size_t
 draw(struct batch *b, const struct progress *p, size_t drawn, bool is_last)
 {
 	PGresult	*res = p->failed + p->parked + p->unusable == 0 ?
-	    NULL : db_query(b->cli, sql_batch_problems, 1,
-	    (const char *[]){ b->job.id });
+	    NULL : db_query(b->cli, sql_batch_problems, 2,
+	    (const char *[]){ b->job.id, b->job.began });
 	struct table	*t = table_new();
 	const bool	 has_errors = !is_last || !share_error(res);
 	size_t		 lines = 0;
