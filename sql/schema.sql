@@ -90,7 +90,7 @@ CREATE INDEX task_child ON generation_task (id) WHERE status = 'WAITING'::task_s
 CREATE INDEX task_content ON generation_task (id) WHERE finished_at IS NOT NULL AND purged_at IS NULL;
 CREATE INDEX task_customer ON generation_task (kind, COALESCE(customer, ''::text), files_host, priority, turn) WHERE status = 'PENDING'::task_status AND due AND turn > 0;
 CREATE UNIQUE INDEX task_dedupe ON generation_task (dedupe_key) WHERE dedupe_key IS NOT NULL;
-CREATE INDEX task_deferred ON generation_task (COALESCE(customer, ''::text), priority, id, COALESCE(job_id, 0::bigint), COALESCE(deferred_at, '-infinity'::timestamp with time zone)) WHERE (reason = ANY ('{budget,reserved}'::text[])) AND finished_at IS NULL;
+CREATE INDEX task_deferred ON generation_task (COALESCE(customer, ''::text), priority, id, COALESCE(job_id, 0::bigint), COALESCE(deferred_at, '-infinity'::timestamp with time zone)) WHERE (COALESCE(reason, ''::text) = ANY ('{budget,reserved}'::text[])) AND finished_at IS NULL;
 CREATE INDEX task_due ON generation_task (kind, files_host, priority, turn, id) WHERE status = 'PENDING'::task_status AND due;
 CREATE INDEX task_failing ON generation_task (id) WHERE last_error IS NOT NULL AND finished_at IS NULL;
 CREATE INDEX task_files ON generation_task (files_host, kind) WHERE status = 'PENDING'::task_status AND due AND files_host <> ''::text;

@@ -94,6 +94,24 @@ class Budgets(Case):
     def test_a_jobs_backlog_moves_in_portions(self) -> None:
         self.check_portions(job_id=7)
 
+    def test_a_search_for_reserved_tasks_cannot_use_the_backlogs_index(self) -> None:
+        """Without the right index, the planner shows which other one it might have preferred."""
+        self.configure(0, customer="*")
+        self.order(5)
+        self.work()
+        self.other.execute("BEGIN; DROP INDEX payonce.task_reserved; SET enable_seqscan = off")
+        self.other.execute("SELECT payonce.resume_reserved('{}'), payonce.resume_waiting('', 1)")
+        self.assertEqual(self.other.execute("SELECT pg_stat_get_xact_numscans('payonce.task_deferred'::regclass)"), "0")
+
+    def test_a_deferral_finds_reserved_tasks_by_their_index(self) -> None:
+        self.configure(0, customer="*")
+        self.order(1)
+        self.work()
+        self.other.execute("""BEGIN; ANALYZE payonce.generation_task;
+            SELECT payonce.defer_portion(t, 1) FROM payonce.generation_task t""")
+        scans = self.other.execute("SELECT pg_stat_get_xact_numscans('payonce.task_reserved'::regclass)")
+        self.assertNotEqual(scans, "0")
+
     def test_many_limits_in_one_commit_wake_one_portion(self) -> None:
         self.configure(0, customer="*")
         for name in "ann", "bob", "cy":

@@ -83,6 +83,7 @@ RETURNS int LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
     SET enable_hashjoin = off SET enable_mergejoin = off SET enable_bitmapscan = off
+    SET enable_sort = off
 AS $$
 DECLARE
 	b	payonce.budget := (SELECT o FROM payonce.budget o WHERE o.name = t.wait_budget);
@@ -96,6 +97,7 @@ BEGIN
 		t.model := NULL;
 	END IF;
 	-- Those that waited for reservations now wait for the limit itself.
+	-- Only task_reserved has this order.
 	IF t.reason = 'budget' THEN
 		v_ids := ARRAY(SELECT s.id FROM payonce.generation_task s
 		    WHERE s.reason = 'reserved' AND NOT s.due AND s.finished_at IS NULL

@@ -7,9 +7,10 @@
 -- a backlog that still does not fit comes to rest.
 
 -- The tasks that a wakeup has yet to reach.  The planner inlines this function.
+-- The first line is the predicate of the index task_deferred.
 CREATE OR REPLACE FUNCTION payonce.awaits_wakeup(t payonce.generation_task, w payonce.wakeup)
 RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
-	SELECT t.reason = ANY ('{budget,reserved}') AND t.finished_at IS NULL
+	SELECT coalesce(t.reason, '') = ANY ('{budget,reserved}') AND t.finished_at IS NULL
 	    AND coalesce(t.customer, '') = w.customer
 	    AND coalesce(t.job_id, 0) >= coalesce(w.job_id, -9223372036854775807)
 	    AND coalesce(t.job_id, 0) <= coalesce(w.job_id, 9223372036854775807)
@@ -34,7 +35,7 @@ BEGIN
 	-- This reads one row for each customer who waits.
 	WHILE p_customer IS NULL LOOP
 		SELECT t.customer INTO v_next FROM payonce.generation_task t
-		 WHERE t.reason = ANY ('{budget,reserved}') AND t.finished_at IS NULL
+		 WHERE coalesce(t.reason, '') = ANY ('{budget,reserved}') AND t.finished_at IS NULL
 		   AND coalesce(t.customer, '') > v_next
 		   AND coalesce(t.job_id, 0) >= coalesce(p_job, -9223372036854775807)
 		   AND coalesce(t.job_id, 0) <= coalesce(p_job, 9223372036854775807)
