@@ -122,7 +122,7 @@ noop_assign(struct noop *n, const struct frame *frame)
 		return msg_pack_mark(chan_out(n->chan), &mark);
 	case ASSIGN_POLL:
 		result = (struct msg_result){ assign.task, assign.attempt,
-		    mp_str("{}"), mp_str("0.01"), mp_str("USD"), -1 };
+		    mp_str("{}"), mp_str("0.01"), mp_str("USD"), -1, false };
 		return msg_pack_result(chan_out(n->chan), &result);
 	case ASSIGN_FETCH:
 	case ASSIGN_EXEC:
