@@ -418,5 +418,6 @@ void	 answer_send_error(struct evhttp_request *, int status,
 void	 answer_drop(struct evhttp_request *, bool is_begun);
 void	 answer_add_header(struct evhttp_request *, const char *name,
 	    const char *value);
+void	 answer_disable_buffering(struct evhttp_request *);
 
 #endif

@@ -133,8 +133,8 @@ send_head(struct pass *p)
 			answer_add_header(p->request, name, value);
 		mem_free(name);
 	}
-	if (is_chunked && http_header(&p->call, "X-Accel-Buffering") == NULL)
-		answer_add_header(p->request, "X-Accel-Buffering", "no");
+	if (is_chunked)
+		answer_disable_buffering(p->request);
 	evhttp_send_reply_start(p->request, p->call.status, NULL);
 	p->is_begun = true;
 }

@@ -157,10 +157,8 @@ caller_start(struct caller *c, int status, int64_t length)
 	(void)snprintf(text, sizeof(text), "%lld", (long long)length);
 	if (length >= 0 && status != 204 && status != 304)
 		answer_add_header(c->request, "Content-Length", text);
-	/* By default, nginx would hold a short stream until its end. */
-	if (length < 0 && evhttp_find_header(evhttp_request_get_output_headers(
-	    c->request), "X-Accel-Buffering") == NULL)
-		answer_add_header(c->request, "X-Accel-Buffering", "no");
+	if (length < 0)
+		answer_disable_buffering(c->request);
 	if (c->is_last)
 		answer_add_header(c->request, "Connection", "close");
 	evhttp_send_reply_start(c->request, status, NULL);

@@ -19,6 +19,16 @@ answer_add_header(struct evhttp_request *request, const char *name,
 	    name, value);
 }
 
+/* By default, nginx would hold a short stream until its end. */
+void
+answer_disable_buffering(struct evhttp_request *request)
+{
+	struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
+
+	if (evhttp_find_header(headers, "X-Accel-Buffering") == NULL)
+		answer_add_header(request, "X-Accel-Buffering", "no");
+}
+
 /*
  * OpenAI's clients read error.code, Anthropic's the two types, Replicate's
  * title, detail and status, fal's message and detail.
