@@ -222,7 +222,7 @@ notes_print_lookups(const struct attempt *a)
 	struct jtext_iter	 it;
 	struct jtext		 kind;
 
-	jtext_iter_init(&it, report_member(a, "lost_kinds"));
+	jtext_iter_init(&it, report_member(a, "findable_kinds"));
 	while (a->own != NULL && jtext_iter_next(&it, NULL, &kind))
 		if (is_true(report_kind(a, kind, "needs_lookups"))) {
 			(void)fputs("payonce: with --lookups, later responses "

@@ -96,6 +96,7 @@ class Endings(Case):
         self.assertNotRegex(closing, "--lookups|refused|no result")
         report = self.go(SDK, "--json", python=sdk_python).splitlines()[-1]
         self.assertEqual(json.loads(report)["refused"], 3)
+        self.assertEqual(json.loads(report)["lost_kinds"], ["openai_chat"])
         self.paste(run_rig.advised(closing, "--retry-parked"), sent=1)
         self.addCleanup((site.top / "payonce/rebuy").unlink)
         self.paste(run_rig.advised(closing, "rebuy yes"), sent=0)

@@ -550,13 +550,16 @@ BEGIN
 		FROM payonce.generation_task t WHERE t.id = v_open[1]),
 	    -- No decision covers an unlisted path.
 	    'may_rebuy', EXISTS (SELECT FROM payonce.generation_task t
-		WHERE t.id = ANY (v_parked) AND NOT payonce.is_unlisted(t.provider)),
+		WHERE t.id = ANY (v_parked) AND NOT payonce.is_unlisted(t.provider)))
 	    -- A request that opts out of storage cannot be looked up, and after an error
 	    -- response there is nothing to find.
-	    'lost_kinds', (SELECT jsonb_agg(DISTINCT t.kind) FROM payonce.generation_task t
+	    || (SELECT jsonb_build_object('lost_kinds', jsonb_agg(DISTINCT t.kind),
+		    'findable_kinds', jsonb_agg(DISTINCT t.kind) FILTER (
+			WHERE concat(t.reason, ' ', payonce.error_text(t))
+			    !~ '^parked_by_user|http[ _][45][0-9]{2}'))
+		FROM payonce.generation_task t
 		WHERE t.id = ANY (v_parked) AND payonce.parked_cause(t) = 'lost'
-		  AND concat(t.reason, ' ', payonce.error_text(t)) !~ '^parked_by_user|http[ _][45][0-9]{2}'
-		  AND t.input->'store' IS DISTINCT FROM 'false'))
+		  AND t.input->'store' IS DISTINCT FROM 'false')
 	    || coalesce((SELECT jsonb_build_object('not_rebought_task', t.id,
 		    'not_rebought', coalesce(CASE t.status WHEN 'FAILED'
 			THEN payonce.run_rebuy_excess(a, t)
