@@ -32,7 +32,7 @@ func main() {
 		check(tx.QueryRow("SELECT payonce.enqueue('image', $1, dedupe_key => $2)",
 			wish, "order "+number).Scan(&task))
 		_, err = tx.Exec("INSERT INTO orders (number, task) VALUES ($1, $2)"+
-			" ON CONFLICT DO NOTHING", number, task)
+			" ON CONFLICT (number) DO NOTHING", number, task)
 		check(err)
 		check(tx.Commit())
 		return

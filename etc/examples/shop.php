@@ -9,7 +9,7 @@ if ($argc > 2) {
     $db->beginTransaction();    // the order and its task are there together, or neither is
     $task = $db->prepare("SELECT payonce.enqueue('image', ?, dedupe_key => ?)");
     $task->execute([$wish, "order $number"]);
-    $db->prepare("INSERT INTO orders (number, task) VALUES (?, ?) ON CONFLICT DO NOTHING")
+    $db->prepare("INSERT INTO orders (number, task) VALUES (?, ?) ON CONFLICT (number) DO NOTHING")
         ->execute([$number, $task->fetchColumn()]);
     $db->commit();
     exit;

@@ -15,7 +15,7 @@ if len(sys.argv) > 2:
         task, = db.execute("SELECT payonce.enqueue('image', %s, dedupe_key => %s)",
                            [wish, f"order {number}"]).fetchone()
         db.execute("INSERT INTO orders (number, task) VALUES (%s, %s)"
-                   " ON CONFLICT DO NOTHING", [number, task])
+                   " ON CONFLICT (number) DO NOTHING", [number, task])
     sys.exit()
 
 # psycopg drops notifications that come during another statement: this one only listens.

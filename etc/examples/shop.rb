@@ -10,7 +10,7 @@ if wish
     task = db.exec_params("SELECT payonce.enqueue('image', $1, dedupe_key => $2)",
                           [wish, "order #{number}"]).getvalue(0, 0)
     db.exec_params("INSERT INTO orders (number, task) VALUES ($1, $2)" \
-                   " ON CONFLICT DO NOTHING", [number, task])
+                   " ON CONFLICT (number) DO NOTHING", [number, task])
   end
   exit
 end

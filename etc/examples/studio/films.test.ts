@@ -43,4 +43,8 @@ test("a lost clip is made again, and each bill is charged once", { timeout: 180_
   film = await outcome();
   assert.deepEqual([film.status, film.charged, film.parked[0].unwanted], ["SUCCEEDED", 0.545, "replaced"]);
   assert.equal((await outcome()).charged, 0.545);
+
+  // pg_restore loads a table's rows before it creates the key.
+  await films.pool.query("ALTER TABLE charge DROP CONSTRAINT charge_pkey");
+  await assert.rejects(films.charge("ann"), /ON CONFLICT/);
 });

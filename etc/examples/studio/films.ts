@@ -38,7 +38,7 @@ export const canRemake = (step: string, status: string, done: string[]): boolean
 
 // A new customer may spend $20 a month.
 export async function signUp(customer: string): Promise<void> {
-  await pool.query(`WITH new AS (INSERT INTO customer VALUES ($1) ON CONFLICT DO NOTHING RETURNING name)
+  await pool.query(`WITH new AS (INSERT INTO customer VALUES ($1) ON CONFLICT (name) DO NOTHING RETURNING name)
     SELECT payonce.set_customer_limit(name, 20) FROM new`, [customer]);
 }
 
@@ -111,7 +111,7 @@ export async function charge(customer: string): Promise<void> {
     SELECT a.task_id, a.attempt, f.id, a.spent - a.estimated
       FROM film f JOIN payonce.attempt_amounts a USING (job_id)
      WHERE f.customer = $1 AND a.spent > a.estimated AND a.status NOT IN ('RUNNING', 'SUBMITTED')
-     ORDER BY a.task_id, a.attempt ON CONFLICT DO NOTHING`, [customer]);
+     ORDER BY a.task_id, a.attempt ON CONFLICT (task_id, attempt) DO NOTHING`, [customer]);
 }
 
 export async function list(customer: string): Promise<Film[]> {
