@@ -373,6 +373,8 @@ class Configuration(Case):
             )
         file.write_text(text)
         self.reconfigure("", "")
+        is_published = "SELECT FROM payonce.batch_queue WHERE kind = 'mistral' AND provider IS NOT NULL"
+        processes.wait(lambda: site.db.rows(is_published), "the reloaded settings")
         self.finish()
 
 
