@@ -2,7 +2,7 @@
 
 usage: t_manuals.py [NAME...]
 
-Every code block must belong to a function of manuals/examples.py, media.py, own_keys.py, runs.py or service.py,
+Every code block must belong to an example function in manuals/,
 or be listed in manuals/not_run.py with a reason.  After a release, add it to manuals/released.py.
 
 The examples of the last release, and all of own_keys.py, also run under its own programs.  Each difference
@@ -17,7 +17,7 @@ import traceback
 import unittest
 
 from harness import postgres, testcase
-from manuals import effects, media, own_keys, released, runs, service  # noqa: F401
+from manuals import effects, first_steps, media, own_keys, released, runs, service  # noqa: F401
 from manuals.examples import EXAMPLES
 from manuals.machine import Machine
 from manuals.not_run import NOT_RUN

@@ -15,10 +15,7 @@ VALUES = set(
     rebought refused replayed reused rows spent status succeeded unusable was_held""".split()
 )
 # A pattern for each difference that is intended, with the words by which UPGRADING.md names it.
-NAMED = {
-    # The mock bills $0.00075 for a request whose bound is $0.00060405, which corrects a lost one too.
-    r'^- .*at_risk = "0\.00(06|21)0405"|^\+ .*at_risk = "0\.00(075|225)"': "including those whose response was lost",
-}
+NAMED = {}
 
 
 def of_json(value, path=""):

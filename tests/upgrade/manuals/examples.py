@@ -122,7 +122,7 @@ def check_film(m):
     same(len(m.charges()), len(steps) - 1)
 
 
-@example(r'\A\{"steps": \{$', r"payonce job film.json")
+@example(r'\A\{"steps": \{$', r"\A(?!cat >film)(?s:.*)payonce job film.json")
 def job_file(m, job, command):
     m.start()
     m.write("film.json", job)

@@ -43,6 +43,7 @@ NOT_RUN = {
         r"\Apayonce setup fal",
         r"\Ainstall -m 600 -o payonce",
     ],
+    "it needs a second PostgreSQL; tests/instance/t_pg_upgrade.py runs it": [r"\Anew=/usr/lib/postgresql"],
     "it installs the bundle, as tests/instance/t_bundle.py does": [r"\Apip install \./payonce", r"\Atar -xf payonce"],
     "it needs Docker; tests/deploy checks the image's entry point": [
         "docker compose",

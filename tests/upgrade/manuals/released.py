@@ -6,7 +6,18 @@ import re
 import subprocess
 import textwrap
 
-RELEASES = "6937d36", "f4d989e", "b7da2d4", "ba82f125", "bb18dbcb", "a806b6b2", "f8e59107", "acbd1b4a", "0b7dc01f"
+RELEASES = (
+    "6937d36",
+    "f4d989e",
+    "b7da2d4",
+    "ba82f125",
+    "bb18dbcb",
+    "a806b6b2",
+    "f8e59107",
+    "acbd1b4a",
+    "0b7dc01f",
+    "2569e828",
+)
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MARKDOWN = re.compile(r"(?ms)^ *```[^\n]*\n(.*?)^ *```|(?<=\n\n)((?: {4}[^\n]*\n|\n(?= {4}))+)")
 ROFF = re.compile(r"(?ms)^\.(?:EX|nf)\n(.*?)^\.(?:EE|fi)")

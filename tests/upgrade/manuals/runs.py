@@ -73,19 +73,22 @@ def readme_in_the_sandbox(m, zoo, curl, *sandbox):
         rows = map(json.loads, (m.dir / "box/ledger.jsonl").read_text().splitlines())
         return len({row["request_id"] for row in rows if float(row["charged"]) > 0})
 
-    killed, again = zoo.splitlines()
+    *killed, again = zoo.splitlines()
+    words = again.partition("/draw ")[2].split()
     with in_sandbox(m, *sandbox) as sh:
-        has(sh(f"{killed} || echo status $?"), "^status 137$")
-        replayed, bought = tutorial.home.counts(sh(again))
-        same((replayed + bought, charges()), (5, 5))
-        for word in again.split()[-5:]:
+        for command in killed:
+            has(sh(f"{command} || echo status $?"), "^status 137$")
+        for _ in range(2):
+            replayed, bought = tutorial.home.counts(sh(again))
+            same((replayed + bought, charges()), (len(words), len(words)))
+        for word in words:
             assert json.loads((m.dir / f"{word}.json").read_text())["data"][0]["b64_json"]
         # If port 8790 is in use, the sandbox takes another.
         port = re.search(r"gateway \{ listen = .*:(\d+)", (m.dir / "box/payonce.conf").read_text())[1]
         curl = curl.replace(":8790", ":$port")
         sh(f"port={port}\n{curl}mv fox.json first.json\n{curl}cmp first.json fox.json")
         assert json.loads((m.dir / "fox.json").read_text())["data"][0]["b64_json"]
-        same(charges(), 6)
+        same(charges(), len(words) + 1)
 
 
 @example(r"\Apayonce run nightly-17 -- ", r"\Apayonce watch --job nightly", r'\A\{"name": "nightly')
@@ -284,6 +287,11 @@ def fifth_tutorial(m, page):
 
 @example("0b7dc01f:doc/TUTORIAL.md")
 def sixth_tutorial(m, page):
+    follow_tutorial(m, page)
+
+
+@example("2569e828:doc/TUTORIAL.md")
+def seventh_tutorial(m, page):
     follow_tutorial(m, page)
 
 

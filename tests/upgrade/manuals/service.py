@@ -125,7 +125,7 @@ def retention(m, text):
     has(m.sh("payonce cost"), r"\$0\.09")
 
 
-@example(r"\Ased -i '/\^kind clip", r"\Ainstall -m 400", r"\Apayonce ready")
+@example(r"\Ased -i '/\^kind clip(?!.*\n/etc/init.d)", r"\Ainstall -m 400", r"\Apayonce ready")
 def routine_changes(m, raise_limit, new_key, checks):
     m.start(
         f"""provider fal {{ base = "{m.vendors.url}/fal"  key_check = '{m.vendors.url}/acme/account' }}\n"""

@@ -1,0 +1,106 @@
+"""Released examples of a first service: the README's trial in a sandbox, and OWN-API.md."""
+
+import json
+
+from harness import processes, tutorial
+from mocks import own_api_vendor as acme
+
+from .examples import SANDBOX, example, file_of, has, in_sandbox, same
+from .machine import KINDS
+
+MEDIA = {
+    "sketch": ("color -frames 1", "sketch.png"),
+    "motion": ("color", "motion.mp4"),
+    "voice": ("sine", "voice.wav"),
+}
+
+
+@example(SANDBOX[0], r'\Aexport PATH="\$PWD/build.*\npayonce enqueue', r"\Asupervisor=", r"\AKIND +WAITING")
+def kill_in_the_sandbox(m, start, orders, kill, status):
+    def vendor():
+        return json.loads(sh("curl -fsS http://127.0.0.1:$(cat box/mock.port)/_mock/summary"))
+
+    def submitted():
+        rows = map(json.loads, sh("payonce list --json").splitlines())
+        return sum(row["status"] == "SUBMITTED" for row in rows)
+
+    environment, orders = orders.split("\n", 1)
+    with in_sandbox(m, start, environment + "\n") as sh:
+        sh(orders)
+        processes.wait(lambda: vendor()["charged_posts"] == 4 and submitted() == 3, "an image and three clips")
+        processes.wait(lambda: vendor()["polls"], "the poll worker")
+        # The dot keeps Machine.localize() from taking this for the path of a service.
+        sh(kill.replace("/tmp/payonce/run/", "box/run/./"))
+        processes.wait(lambda: set(status.splitlines()) <= set(sh("payonce status").splitlines()), status)
+        same(vendor()["charged_posts"], 7)
+
+
+def describe_acme(m, provider):
+    """Returns the vendor.  Its file is kept apart from the provider files that all examples share."""
+    vendor = acme.Acme()
+    m.configure('providers = {"/etc/payonce/own.d/*.conf"}', kinds={"render": KINDS["render"]})
+    provider = provider.replace("https://api.acme.example", vendor.url)
+    m.sh("mkdir own.d\n" + provider.replace("providers.d", "own.d"))
+    return vendor
+
+
+def await_tasks(m, count, status):
+    processes.wait(lambda: sum(task["status"] == status for task in m.tasks()) == count, f"{count} {status}")
+
+
+@example(r"\Acat >/etc/payonce/providers.d/acme", r"\Ainstall -D -m 600 acme", r"\Aacme accepts")
+def own_api_tried(m, provider, tries, output):
+    vendor = describe_acme(m, provider)
+    m.write("acme.key", acme.KEY + "\n")
+    tutorial.expect(output, m.sh(tries))
+    same(len(vendor.bill), 1)
+
+
+@example(
+    r"\Acat >/etc/payonce/providers.d/acme",
+    r"\Acat >>.*\nkind image +\{ provider = acme",
+    r"\Acat >film.json",
+    r"\Afor n in 1 2 3 4 5 6",
+    r"\Ased .*\n/etc/init.d/payonce reload\nsleep",
+    r"\Apayonce enqueue speech .*\nsleep",
+    r"\Apayonce cost\npayonce catalog\n\Z",
+    r"\Aclip \.\.\. 3/3",
+    r"\Aclip \.\.\. 6/6",
+    r"\AKIND \.\.\. BILLS",
+)
+def own_api_served(m, provider, kinds, film, clips, change, speech, costs, before, after, bills):
+    """`setup` and the init script need a system of their own, as in tests/package.  Each sleep is an event here."""
+    vendor = describe_acme(m, provider)
+    for model, (source, name) in MEDIA.items():
+        m.sh(f"ffmpeg -v error -f lavfi -i {source} -t 1 {name}")
+        vendor.files[model] = (m.dir / name).read_bytes()
+    m.write("secrets/acme", acme.KEY)
+    kinds = kinds.partition("payonce setup")[0]
+    m.sh(kinds.replace(":8791", f":{processes.free_port()}"))
+    m.start()
+    m.sh(film)
+    [rendered] = (task for task in m.tasks() if task["step"] == "film")
+    same(file_of(rendered).read_bytes()[4:8], b"ftyp")
+
+    vendor.is_slow = True
+    change = change.replace("/etc/init.d/payonce", "payonce")
+    for text, count, output in (clips, 3, before), (change, 6, after):
+        commands, status = text.split("sleep 2; ")
+        m.sh(commands)
+        await_tasks(m, count, "SUBMITTED")
+        processes.wait(lambda n=count: m.db.rows(f"SELECT FROM payonce.host WHERE kinds->>'clip' = '{n}'"), "slots")
+        tutorial.expect(output, m.sh(status))
+    vendor.is_slow = False
+    await_tasks(m, 10, "SUCCEEDED")
+
+    order, kill, parked = (line.rpartition("; ")[2] for line in speech.splitlines())
+    assert "-u payonce " in kill
+    vendor.gate.clear()
+    m.sh(order)
+    processes.wait(lambda: len(vendor.bill) == 10, "the purchase")
+    m.sh(kill.replace("-u payonce", f"-P {m.service.pid}"))
+    await_tasks(m, 1, "OUTCOME_UNKNOWN")
+    vendor.gate.set()
+    has(m.sh(parked), "speech")
+    tutorial.expect(bills, m.sh(costs))
+    same(len(vendor.bill), 10)
