@@ -634,6 +634,11 @@ def over_budget(books):
     count = sum(books.orders.get(charge["tag"], {}).get("kind") == "capped" for charge in books.events["charge"])
     if count and count * books.run["price"] > books.run["limit"] + 1e-9:
         yield f"{count} charges of {books.run['price']} exceed the limit of {books.run['limit']}"
+    for charge in books.events["charge"]:
+        tag = charge["tag"]
+        is_raised = any(event["at"] <= charge["at"] for event in books.of("top_up", tag))
+        if books.orders.get(tag, {}).get("way") == "top-up" and not is_raised:
+            yield f"{books.name(tag)} was billed at {charge['at']}, while its customer's limit was 0"
 
 
 @check

@@ -107,6 +107,28 @@ def by_capped(call: Call, order: Order) -> Answer:
     return Answer("over_budget")
 
 
+def by_top_up(call: Call, order: Order) -> Answer:
+    """By SQL, for a customer whose limit is raised once it has stopped her task, and again if a failover loses that."""
+    db, tag = call.client.db, order.tags[0]
+    task = db.execute(
+        """SELECT payonce.set_customer_limit(%s, 0) WHERE NOT EXISTS (SELECT FROM payonce.budget WHERE customer = %s);
+        SELECT payonce.enqueue(%s, %s, dedupe_key => %s, customer => %s)""",
+        tag,
+        tag,
+        order.kind,
+        order.input(),
+        f"{call.client.name} {order.key}",
+        tag,
+    )
+    call.accepted(tag, task)
+    while not (answer := clients.task_answer(call, task)):
+        if db.try_rows(STOPPED_BY_LIMIT, task):
+            call.site.history.add("top_up", tag=tag)
+            db.execute("SELECT payonce.set_customer_limit(%s, 100)", tag)
+        time.sleep(clients.POLL_SECONDS)
+    return answer
+
+
 def by_film(call: Call, order: Order) -> dict[str, Answer]:
     """A job in SQL under a standing decision.  Its step is made again while the first take loses its response.
 
@@ -140,6 +162,8 @@ def by_film(call: Call, order: Order) -> dict[str, Answer]:
 
 OVER_BUDGET = """(t.kind = 'capped' AND t.status = 'PENDING' AND (t.reason = 'budget' AND NOT t.due
     OR EXISTS (SELECT FROM payonce.kind_hold h WHERE h.kind = t.kind AND h.reason = 'budget')))"""
+STOPPED_BY_LIMIT = """SELECT FROM payonce.generation_task t JOIN payonce.budget b USING (customer)
+    WHERE t.id = %s AND t.status = 'PENDING' AND t.reason = 'budget' AND b.hard = 0"""
 
 
 class Way(NamedTuple):
@@ -174,6 +198,7 @@ WAYS = {
     ),
     "samples": Way(4, TEXT_KINDS, by_sampling, key_share=0, is_recent=True, ages=()),
     "capped": Way(6, ["capped"], by_capped, is_recent=True, ages=()),
+    "top-up": Way(4, TEXT_KINDS, by_top_up, sql=b"payonce.wake_tasks", ages=()),
     "film": Way(0, [DECIDED_KIND], by_film, 2, sql=b"payonce.cancel_job", ages=()),
 }
 
