@@ -29,6 +29,5 @@ EXTRA_DIST += \
 	tests/deploy/t_client.py \
 	tests/deploy/t_container.py \
 	tests/deploy/t_powershell.py \
-	tests/deploy/t_service_image.py \
 	tests/deploy/t_tutorial_wrapper.py \
 	tests/deploy/t_wrapper.py
