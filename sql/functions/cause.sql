@@ -53,16 +53,21 @@ AS $$
 DECLARE
 	v_status text := coalesce(substring(t.reason FROM '^http_([0-9]{3})$'),
 			    t.result->>'http_status');
+	v_error	 text := t.detail;
 BEGIN
+	-- Vendors also call a request's add-ons models.  A missing one fails only that request.
+	IF strpos(t.detail, t.model) = 0 THEN
+		v_error := regexp_replace(v_error, '\m(lora|adapter|controlnet|voice) models?\M', '', 'gi');
+	END IF;
 	RETURN CASE
 	    WHEN t.status = 'CANCELED' OR t.cancel_requested_at IS NOT NULL THEN 'canceled'
 	    WHEN t.reason = 'resolved' THEN CASE
 		WHEN num_nonnulls(t.remote_request_id, t.result) > 0 THEN 'given_up'
 		ELSE 'failed' END
-	    WHEN (v_status LIKE '4__' OR t.reason = 'rejected') AND (t.detail ~* (
+	    WHEN (v_status LIKE '4__' OR t.reason = 'rejected') AND (v_error ~* (
 		'model_not_found|\m(invalid|unknown|no such) model\M|\mmodels?\M.*'
 		'(not exist|not found|decommissioned)')
-		OR v_status = '404' AND t.detail ~* '\mmodels?\M') THEN 'model'
+		OR v_status = '404' AND v_error ~* '\mmodels?\M') THEN 'model'
 	    WHEN concat(t.detail, ' ', t.result #>> '{error,error,code}') ~* ('moderation_blocked|'
 		'content.(moderat|policy|filter)|request moderated|safety system') THEN 'moderated'
 	    WHEN v_status IN ('401', '402', '403') THEN 'refused_key'

@@ -106,6 +106,15 @@ class Models(TestCase):
             self.paste_model(said, model)
             self.assertEqual(self.media_vendor.take(), expected)
 
+    def test_a_missing_add_on_does_not_refuse_the_model(self):
+        for out, missing, bought in ("addon", "LoRA model", [("a", "next")]), ("named", "LoRA model tuned", []):
+            rows = ["a", f"lacks {missing}"]
+            self.batch("openai_image", out, "a", "--model", "tuned")
+            self.batch("openai_image", out, rows, "--model", "tuned", status=1)
+            self.media_vendor.take()
+            self.batch("openai_image", out, rows, "--model", "next", status=1)
+            self.assertEqual(self.media_vendor.take(), bought)
+
     def test_kept_is_a_count(self):
         self.batch("gpt-image-1-mini", "kept", "abc", "--limit", "2")
         self.assertRegex(self.batch(FLARE, "kept", "abc", "--dry-run"), r"(?s)sends +row 3\n.*kept +2 rows from")

@@ -1,7 +1,7 @@
 """A vendor of pictures and speech on loopback, which is also a proxy that connects to nothing.
 
 A request with "lost" is billed and gets a 500.  A model in `ended` is refused for free, and so is
-a request with "forbidden".
+a request with "forbidden", or whose prompt "lacks" something.
 """
 
 import base64
@@ -33,6 +33,8 @@ class MediaHandler(Handler):
         media_vendor.paths.append(self.path)
         if request.get("model") in media_vendor.ended:
             return self.reply(404, {"error": {"message": "No such model", "code": "model_not_found"}})
+        if missing := request.get("prompt", "").partition("lacks ")[2]:
+            return self.reply(404, {"error": {"message": f"The {missing} was not found"}})
         if "forbidden" in str(request):
             return self.reply(
                 400,
