@@ -78,6 +78,17 @@ RETURNS boolean LANGUAGE sql AS $$
 		hashtext(coalesce(p_identity, p_fingerprint)))
 $$;
 
+-- Takes the same locks as lock_call(), but waits for them.
+CREATE OR REPLACE FUNCTION payonce.await_call_lock(p_fingerprint text, p_identity text)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	PERFORM pg_advisory_xact_lock('payonce.call'::regclass::oid::int, hashtext(p_fingerprint));
+	PERFORM pg_advisory_xact_lock('payonce.call'::regclass::oid::int,
+	    hashtext(coalesce(p_identity, p_fingerprint)));
+END $$;
+
 -- The calls that a request without a key may repeat.  A gateway reports its own
 -- disconnects before it admits a call, so the calls that it holds are excluded.
 CREATE OR REPLACE FUNCTION payonce.call_candidates(p_gateway int, p_fingerprint text,

@@ -5,6 +5,7 @@ EXTRA_DIST += \
 	tests/integration/isolation/lost-refusal.spec \
 	tests/integration/isolation/retry-during-cancel.spec \
 	tests/integration/isolation/retry-during-refusal.spec \
+	tests/integration/isolation/retry-during-restore.spec \
 	tests/integration/isolation/sample-during-delivery.spec \
 	tests/integration/isolation/setup.sql \
 	tests/integration/isolation/t_isolation.sh \

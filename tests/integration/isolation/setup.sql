@@ -88,7 +88,7 @@ BEGIN
 	END IF;
 	IF p_how = 'plain' OR v_key IS NOT NULL THEN
 		SELECT * INTO r FROM payonce.call_admit(p_gateway, '', 'ann', 'print', v_key,
-		    'chat', 'm', '{}', NULL, 3600, 0, '{}', v_token, '', 'identity');
+		    'chat', 'm', '{"n": 1}', NULL, 3600, 0, '{}', v_token, '', 'identity');
 	END IF;
 	IF r.state IS NULL THEN
 		INSERT INTO test.reply
@@ -136,4 +136,12 @@ CREATE PROCEDURE test.poll() LANGUAGE sql AS $$
 	SELECT reason, task_id FROM payonce.call_polls(ARRAY(SELECT id FROM payonce.call
 		WHERE NOT EXISTS (TABLE test.reply)), '', '{}')
 	 WHERE is_over OR (status = 'PENDING' AND reason IN ('budget', 'kind_held'))
+$$;
+
+-- A host restores a call without a key from its receipt.
+CREATE PROCEDURE test.restore(p_fingerprint text, p_identity text) LANGUAGE sql AS $$
+	SELECT payonce.restore_order('host', nextval('payonce.generation_task_id_seq'), 1,
+	    jsonb_build_object('kind', 'chat', 'provider', 'p', 'model', 'm',
+		'call', jsonb_build_object('id', nextval('payonce.call_id_seq'), 'client', 'ann',
+		    'fingerprint', p_fingerprint, 'identity', p_identity, 'token', 'token1')))
 $$;
