@@ -29,8 +29,7 @@ def kill_in_the_sandbox(m, start, orders, kill, status):
         sh(orders)
         processes.wait(lambda: vendor()["charged_posts"] == 4 and submitted() == 3, "an image and three clips")
         processes.wait(lambda: vendor()["polls"], "the poll worker")
-        # The dot keeps Machine.localize() from taking this for the path of a service.
-        sh(kill.replace("/tmp/payonce/run/", "box/run/./"))
+        sh(kill.replace("/tmp/payonce", "$PWD/box"))
         processes.wait(lambda: set(status.splitlines()) <= set(sh("payonce status").splitlines()), status)
         same(vendor()["charged_posts"], 7)
 

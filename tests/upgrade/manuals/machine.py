@@ -83,12 +83,11 @@ class Machine:
             ("/etc/payonce/providers.d", f"{self.top}/providers"),
             ("/etc/payonce", str(self.dir)),
             ("/var/lib/payonce", f"{self.dir}/state"),
-            ("/run/payonce", f"{self.dir}/run"),
             ('user         = "payonce"', f'user = "{USER}"'),
             ("user = payonce\n", f'user = "{USER}"\n'),
         ]:
             text = text.replace(theirs, ours)
-        return text
+        return re.sub(r"/run/payonce\b", f"{self.dir}/run", text)
 
     def begin(self):
         self.admin.execute("CREATE DATABASE payonce TEMPLATE migrated")
