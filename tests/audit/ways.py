@@ -107,6 +107,11 @@ def by_capped(call: Call, order: Order) -> Answer:
     return Answer("over_budget")
 
 
+def top_up(call: Call, customer: str) -> None:
+    call.site.history.add("top_up", tag=customer)
+    call.client.db.execute("SELECT payonce.set_customer_limit(%s, 100)", customer)
+
+
 def by_top_up(call: Call, order: Order) -> Answer:
     """By SQL, for a customer whose limit is raised once it has stopped her task, and again if a failover loses that."""
     db, tag = call.client.db, order.tags[0]
@@ -123,9 +128,11 @@ def by_top_up(call: Call, order: Order) -> Answer:
     call.accepted(tag, task)
     while not (answer := clients.task_answer(call, task)):
         if db.try_rows(STOPPED_BY_LIMIT, task):
-            call.site.history.add("top_up", tag=tag)
-            db.execute("SELECT payonce.set_customer_limit(%s, 100)", tag)
+            top_up(call, tag)
         time.sleep(clients.POLL_SECONDS)
+    # A standing decision may requeue a parked task after this caller has left.
+    if answer.state == "unknown":
+        top_up(call, tag)
     return answer
 
 

@@ -137,6 +137,17 @@ class Budgets(Case):
         self.db.execute(heartbeat)
         self.assertEqual(self.work(), 2)
 
+    def test_a_standing_decision_waits_for_the_customers_limit(self) -> None:
+        self.configure(1, customer="*")
+        self.order(1)
+        lost = self.write(self.claim(), MARK)
+        self.write(lost, {"op": "park", "reason": "no_answer"})
+        self.db.execute("UPDATE payonce.kind SET resend_by = 'bob', resend_below = 2, resend_per_day = 10")
+        self.db.execute("SELECT payonce.resend_lost()")
+        self.assertEqual([self.work(), self.count("status = 'PENDING' AND reason = 'budget'")], [0, 1])
+        self.db.execute("SELECT payonce.set_customer_limit('ann', 2)")
+        self.assertEqual([self.work(), self.count("status = 'SUCCEEDED'")], [1, 1])
+
     def test_urgent_tasks_are_woken_first(self) -> None:
         self.configure(0, customer="*")
         self.order(250)
