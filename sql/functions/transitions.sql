@@ -159,10 +159,12 @@ BEGIN
 	       attempt = t.attempt + (c.was_marked AND c.becomes = 'PENDING')::int,
 	       result = NULL, result_at = NULL, fetch_before = NULL,
 	       trace_id = NULL, decided_by = NULL,
-	       -- Its place in the queue.
-	       run_at = CASE WHEN c.delay_ms > 0
-		THEN p_now + c.delay_ms * interval '1 millisecond' ELSE t.run_at END,
-	       due = coalesce(c.delay_ms, 0) <= 0 AND t.run_at <= p_now,
+	       -- Its place in the queue.  A wakeup finds a deferred task by its reason, so a
+	       -- task that loses that reason must not stay deferred.
+	       run_at = CASE WHEN c.delay_ms > 0 THEN p_now + c.delay_ms * interval '1 millisecond'
+		WHEN c.keeps_reason THEN t.run_at ELSE least(t.run_at, p_now) END,
+	       due = CASE WHEN c.delay_ms > 0 THEN false
+		WHEN c.keeps_reason THEN t.run_at <= p_now ELSE true END,
 	       requeues = t.requeues + (c.is_counted IS TRUE)::int,
 	       lease_owner = NULL, lease_expires_at = NULL,
 	       progress = NULL, progress_note = NULL, progress_code = NULL,

@@ -148,6 +148,25 @@ class Budgets(Case):
         self.db.execute("SELECT payonce.set_customer_limit('ann', 2)")
         self.assertEqual([self.work(), self.count("status = 'SUCCEEDED'")], [1, 1])
 
+    def test_a_refused_task_resumes_however_it_was_released(self) -> None:
+        """Its worker may die, or its host may stop, before the refusal arrives."""
+        self.configure(0, customer="*")
+        self.order(4)
+        leases = self.claim()
+        self.assertEqual(self.write(leases, MARK), [])
+        for lease, reason in zip(leases, ["mark_lost", "worker_died", "drain", "mark_timeout"], strict=True):
+            self.write([lease], RELEASE | {"reason": reason})
+        self.assertEqual([self.work(), self.count("reason = 'budget' AND NOT due")], [0, 4])
+        self.db.execute("SELECT payonce.set_customer_limit('ann', 4)")
+        self.assertEqual(self.work(), 4)
+
+    def test_a_raised_limit_ends_no_backoff(self) -> None:
+        self.configure(1, customer="*")
+        self.order(1)
+        self.write(self.claim(), RELEASE | {"reason": "throttled", "delay_ms": 3600_000})
+        self.db.execute("SELECT payonce.set_customer_limit('ann', 4)")
+        self.assertEqual([self.work(), self.count("reason = 'throttled' AND NOT due")], [0, 1])
+
     def test_urgent_tasks_are_woken_first(self) -> None:
         self.configure(0, customer="*")
         self.order(250)

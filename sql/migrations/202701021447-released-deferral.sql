@@ -1,0 +1,1 @@
+-- write_release() no longer leaves a task deferred without the reason by which it is woken.
