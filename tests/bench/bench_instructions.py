@@ -30,11 +30,14 @@ CONF = {
     "prices": {"p": [None, ["m", "2026-01-01", "tokens=0.00000015,0.0000006", 1, 1]]},
 }
 BUDGET = {"all": {"hard": 1000, "currency": "USD", "per": "month"}}
+# Nothing renews the gateway's lease here, and under Callgrind one call can outlast it.
+LONG_LEASE = "CREATE OR REPLACE FUNCTION payonce.gateway_lease_ms() RETURNS int LANGUAGE sql IMMUTABLE RETURN 3600000"
 
 
 class Host:
     def __init__(self, conninfo: str, budgets: dict[str, Any]) -> None:
         self.db = postgres.Session(conninfo)
+        self.db.execute(LONG_LEASE)
         self.history = self.db.execute("SELECT incarnation FROM payonce.enter('a', 'a', 1, '0', NULL, 0, 3600, 86400)")
         self.db.execute("SELECT payonce.configure('a', %s)", CONF | {"budgets": budgets})
         self.db.execute("SELECT count(*) FROM payonce.renew('a', '{}', '{}', 3600)")
