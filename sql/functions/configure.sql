@@ -17,6 +17,9 @@ DECLARE
 	v_old		jsonb := (SELECT jsonb_object_agg(b.name, b.by_host)
 			    FROM payonce.budget b);
 BEGIN
+	-- enter() may update this row later in the same statement.  It is locked before
+	-- the kinds and budgets even if the settings are unchanged, to avoid a deadlock.
+	PERFORM FROM payonce.host h WHERE h.owner = p_host FOR NO KEY UPDATE;
 	-- Any change may be one of a price.  A mere reconnect leaves waiting tasks alone.
 	UPDATE payonce.host h SET conf_digest = v_digest
 	 WHERE h.owner = p_host AND h.conf_digest IS DISTINCT FROM v_digest;

@@ -3,6 +3,7 @@ TESTS += tests/integration/isolation/t_isolation.sh
 EXTRA_DIST += \
 	tests/integration/isolation/block-during-poll.spec \
 	tests/integration/isolation/lost-refusal.spec \
+	tests/integration/isolation/reload-during-reconnect.spec \
 	tests/integration/isolation/retry-during-cancel.spec \
 	tests/integration/isolation/retry-during-refusal.spec \
 	tests/integration/isolation/retry-during-restore.spec \

@@ -145,3 +145,13 @@ CREATE PROCEDURE test.restore(p_fingerprint text, p_identity text) LANGUAGE sql 
 		'call', jsonb_build_object('id', nextval('payonce.call_id_seq'), 'client', 'ann',
 		    'fingerprint', p_fingerprint, 'identity', p_identity, 'token', 'token1')))
 $$;
+
+-- Another host registers.
+CREATE PROCEDURE test.enter() LANGUAGE sql AS $$
+	SELECT payonce.enter('other', 'name', 1, '0', NULL, 0, 3600, 86400)
+$$;
+
+-- That host stores its settings: one kind, with a limit of tasks in flight.
+CREATE PROCEDURE test.configure(p_total int) LANGUAGE sql AS $$
+	SELECT payonce.configure('other', format('{"kinds": {"clip": {"total": %s}}}', p_total)::jsonb)
+$$;

@@ -1,0 +1,1 @@
+-- configure() always locks the host's row before the kinds.
