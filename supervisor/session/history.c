@@ -165,6 +165,7 @@ history_run(struct super *super)
 	struct session *s = &super->session;
 	struct history *h = &super->history;
 
+	rules_run(super);
 	if (s->state >= SESSION_CLAIMS &&
 	    !mono_is_before(mono_now(), h->next_beat))
 		history_beat(super);
@@ -172,7 +173,7 @@ history_run(struct super *super)
 		receipts_run(super);
 		return;
 	}
-	if (s->is_asking || h->round != NULL)
+	if (s->is_asking || s->is_configuring || h->round != NULL)
 		return;
 	if (mono_is_before(mono_now(), s->next_step)) {
 		wake_within(super, mono_left_ms(s->next_step));
@@ -218,6 +219,7 @@ history_enter(struct super *super)
 	db_call_add_bool(c, h->is_behind);
 	db_call_add_i64(c, since);
 	rules_add(super, c);
+	super->session.has_new_rules = false;
 	db_call_add_text(c, installation_read(super->conf->state_dir, id));
 	super->session.is_asking = db_call_send(super->db, &c,
 	    history_on_entered, NULL) == 0;

@@ -61,6 +61,8 @@ void	 history_beat(struct super *);
 void	 history_cancel_beat(struct super *);
 /* rules_tell() is for a reload; a new session brings the rules by itself. */
 void	 rules_tell(struct super *);
+/* Sends the settings of a reload that had to wait for an earlier statement. */
+void	 rules_run(struct super *);
 
 /* purged.c: pending is the result of payonce.purge_pending(). */
 void	 purged_sweep(struct super *, const char *pending);

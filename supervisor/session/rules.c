@@ -43,25 +43,44 @@ rules_add(const struct super *super, struct db_call *c)
 void
 rules_tell(struct super *super)
 {
-	struct db_call *c = db_call_new("configure",
-	    "select payonce.configure($1, $2)");
-
-	rules_add(super, c);
-	if (db_call_send(super->db, &c, on_told, NULL) != 0)
-		log_warnx("the new budgets and prices did not reach the "
-		    "database; reload again");
+	super->session.has_new_rules = true;
+	rules_run(super);
 }
 
+/* If two statements carried settings at once, the older might commit last. */
+void
+rules_run(struct super *super)
+{
+	struct session *s = &super->session;
+	struct db_call *c = NULL;
+
+	if (!s->has_new_rules || s->is_configuring)
+		return;
+	if (s->state < SESSION_ENTERED)
+		return;
+	c = db_call_new("configure", "select payonce.configure($1, $2)");
+	rules_add(super, c);
+	if (db_call_send(super->db, &c, on_told, NULL) != 0)
+		return;		/* Out of memory; the next turn retries. */
+	s->has_new_rules = false;
+	s->is_configuring = true;
+}
+
+/*
+ * A new session retries until the database has the settings, and writes no mark
+ * under the old budgets in the meantime.
+ */
 static void
 on_told(struct super *super, enum db_outcome outcome, PGresult *res, void *arg)
 {
-	(void)super;
 	(void)res;	/* void function */
 	(void)arg;
-	/* a lost connection tells it again */
+	super->session.is_configuring = false;
 	if (outcome == DB_REFUSED)
 		log_warnx("the database refused the new budgets and prices; "
 		    "see its log");
+	else if (outcome != DB_OK)
+		session_begin(super);
 }
 
 /* Once for each provider that a kind uses; see payonce.provider_chat. */

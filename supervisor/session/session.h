@@ -24,6 +24,8 @@ struct session {
 	enum session_state	 state;
 	bool			 is_asking;	/* a step is under way */
 	bool			 is_fresh;	/* connected since we looked */
+	bool			 has_new_rules;	/* reloaded, but not yet sent */
+	bool			 is_configuring; /* configure() is in flight */
 	struct mono		 next_step;	/* not before */
 	char			*system_id;	/* of the server */
 	int64_t			 timeline;
