@@ -26,6 +26,7 @@ DECLARE
 	v_providers text[] := payonce.host_providers(v_host);
 	v_is_shared boolean;
 	v_diverts boolean;
+	v_may_need_files boolean;
 	v_ids	bigint[];
 BEGIN
 	IF v_floor IS NULL THEN
@@ -38,40 +39,41 @@ BEGIN
 		p_limits := payonce.shared_limits(p_kinds, p_limits);
 	END IF;
 	-- Once per kind, and an array: a bare IN (... LIMIT n) can lock more.
-	v_ids := ARRAY(
-		WITH k AS MATERIALIZED (
-			-- A pause's last second is spent in the supervisor.
-			SELECT u.kind, u.lim, u.model, ARRAY(
-				SELECT p.model FROM payonce.kind_pause p
-				  JOIN payonce.host h ON h.owner = p.owner
-				 WHERE p.kind = u.kind AND p.owner = v_host
-				   AND p.until_at > now() + interval '1 second'
-				   AND p.at >= h.started_at) AS paused,
-			    coalesce(u.priority, -32768) AS priority,
-			    coalesce(u.turn, 0) AS turn, coalesce(u.id, 0) AS id
-			  FROM unnest(p_kinds, p_models, p_limits, p_heads)
-				AS u(kind, model, lim, priority, turn, id)
-			 WHERE NOT EXISTS (SELECT FROM payonce.kind_hold h
-				WHERE h.kind = u.kind
-				  AND (h.until_at > now()) IS NOT FALSE))
-		SELECT e.id FROM k CROSS JOIN LATERAL (
-			-- what any host may take, and what this one alone may
-			SELECT f.* FROM unnest(ARRAY['', v_host]) AS w(host)
-			 CROSS JOIN LATERAL (
-				SELECT t.id, t.priority, t.turn
-				  FROM payonce.generation_task t
-				 WHERE t.kind = k.kind AND t.files_host = w.host
-				   AND t.status = 'PENDING' AND t.due
-				   AND (t.priority, t.turn, t.id)
-					>= (k.priority, k.turn, k.id)
-				   AND (coalesce(t.model, k.model, '')
-					= ANY (k.paused)) IS NOT TRUE
-				   AND NOT payonce.is_stopped(t, v_stopped)
-				   AND NOT payonce.lacks_provider(t, v_providers)
-				   AND NOT payonce.is_barred(t, v_floor)
-				 ORDER BY t.priority, t.turn, t.id LIMIT k.lim
-				   FOR NO KEY UPDATE SKIP LOCKED) f
-			 ORDER BY f.priority, f.turn, f.id LIMIT k.lim) e);
+	WITH k AS MATERIALIZED (
+		-- A pause's last second is spent in the supervisor.
+		SELECT u.kind, u.lim, u.model, ARRAY(
+			SELECT p.model FROM payonce.kind_pause p
+			  JOIN payonce.host h ON h.owner = p.owner
+			 WHERE p.kind = u.kind AND p.owner = v_host
+			   AND p.until_at > now() + interval '1 second'
+			   AND p.at >= h.started_at) AS paused,
+		    coalesce(u.priority, -32768) AS priority,
+		    coalesce(u.turn, 0) AS turn, coalesce(u.id, 0) AS id
+		  FROM unnest(p_kinds, p_models, p_limits, p_heads)
+			AS u(kind, model, lim, priority, turn, id)
+		 WHERE NOT EXISTS (SELECT FROM payonce.kind_hold h
+			WHERE h.kind = u.kind
+			  AND (h.until_at > now()) IS NOT FALSE))
+	SELECT coalesce(array_agg(e.id), '{}'), bool_or(e.parent_count > 0)
+	  INTO v_ids, v_may_need_files
+	  FROM k CROSS JOIN LATERAL (
+		-- what any host may take, and what this one alone may
+		SELECT f.* FROM unnest(ARRAY['', v_host]) AS w(host)
+		 CROSS JOIN LATERAL (
+			SELECT t.id, t.priority, t.turn, t.parent_count
+			  FROM payonce.generation_task t
+			 WHERE t.kind = k.kind AND t.files_host = w.host
+			   AND t.status = 'PENDING' AND t.due
+			   AND (t.priority, t.turn, t.id)
+				>= (k.priority, k.turn, k.id)
+			   AND (coalesce(t.model, k.model, '')
+				= ANY (k.paused)) IS NOT TRUE
+			   AND NOT payonce.is_stopped(t, v_stopped)
+			   AND NOT payonce.lacks_provider(t, v_providers)
+			   AND NOT payonce.is_barred(t, v_floor)
+			 ORDER BY t.priority, t.turn, t.id LIMIT k.lim
+			   FOR NO KEY UPDATE SKIP LOCKED) f
+		 ORDER BY f.priority, f.turn, f.id LIMIT k.lim) e;
 	IF EXISTS (SELECT FROM payonce.kind_hold h
 	    WHERE h.probe_task IS NOT NULL) THEN
 		v_ids := v_ids || ARRAY(
@@ -85,6 +87,7 @@ BEGIN
 			   AND NOT payonce.is_barred(t, v_floor)
 			   AND t.files_host IN ('', v_host)
 			   FOR NO KEY UPDATE OF t SKIP LOCKED);
+		v_may_need_files := true;
 	END IF;
 	IF v_ids <> '{}' AND EXISTS (SELECT FROM payonce.first_rows) THEN
 		v_ids := payonce.first_rows_admit(v_ids);
@@ -92,7 +95,7 @@ BEGIN
 	IF v_diverts THEN
 		v_ids := payonce.divert(v_ids);
 	END IF;
-	IF v_ids <> '{}' AND EXISTS (SELECT FROM payonce.task_dep d WHERE d.child = ANY (v_ids)) THEN
+	IF v_may_need_files THEN
 		v_ids := payonce.route_to_files(v_ids, v_host);
 	END IF;
 	IF cardinality(v_ids) > 1 AND EXISTS (SELECT FROM payonce.attachment) THEN

@@ -11,11 +11,12 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	v_now	timestamptz := clock_timestamp();
+	v_count	bigint;
+	v_moved	bigint[];
 BEGIN
 	IF p_ids = '{}' THEN
 		RETURN;
 	END IF;
-	PERFORM payonce.forget_former_models(p_ids, p_kinds, p_providers, p_models);
 	RETURN QUERY
 	WITH k AS MATERIALIZED (
 		SELECT u.*, (SELECT o.input_model FROM payonce.kind o
@@ -38,15 +39,13 @@ BEGIN
 			ELSE coalesce(t.model, CASE WHEN t.input ? k.input_model
 			THEN (payonce.own_model(t.kind, NULL, t.input)).model END,
 			k.model) END,
-		       follows_kind = CASE WHEN num_nonnulls(t.provider, t.model) = 0
-			AND k.provider IS NOT NULL
-			THEN payonce.may_follow_kind(t.id, t.kind, t.input) ELSE t.follows_kind END,
+		       follows_kind = payonce.will_follow_kind(t, k.provider, k.input_model),
 		       own_id = CASE WHEN t.own_id IS NULL
 			AND t.submit_started_at IS NULL
 			AND coalesce(t.provider, k.provider) IS NOT NULL
 			THEN gen_random_uuid()::text ELSE t.own_id END,
 		       sent_input = CASE WHEN t.model IS NULL AND NOT p_expired
-			AND t.input ? k.input_model
+			AND (t.input ? k.input_model) IS TRUE
 			AND (payonce.own_model(t.kind, NULL, t.input)).refusal
 			    IS NOT NULL
 			THEN to_jsonb((payonce.own_model(t.kind, NULL,
@@ -71,6 +70,7 @@ BEGIN
 		 -- IS TRUE: a plan made for a small table would otherwise read
 		 -- all tasks of the kind through task_found
 		 WHERE t.id = g.id AND (k.kind = t.kind) IS TRUE
+		   AND NOT payonce.moves_at_claim(t, k.provider, k.model)
 		RETURNING t.*),
 	ev AS (
 		INSERT INTO payonce.task_event (task_id, attempt, from_status,
@@ -114,11 +114,12 @@ BEGIN
 	    (extract(epoch FROM u.submit_started_at) * 1000000)::bigint,
 	    greatest(0, extract(epoch FROM v_now - u.submitted_at) * 1000)
 		::bigint, d.early_ms, d.late_ms,
-	    -- A restored call has no envelope, and is never sent.
+	    -- A restored call has no envelope, and is never sent.  No call follows its kind.
 	    (SELECT encode(overlay(coalesce(r.envelope, 'W') PLACING
 		CASE WHEN c.is_detached THEN 'Q' ELSE 'W' END::bytea FROM 1),
 		'base64') FROM payonce.call c WHERE c.task_id = u.id
-	        AND c.is_detached IS NOT NULL AND u.status = 'RUNNING' LIMIT 1),
+	        AND c.is_detached IS NOT NULL AND u.status = 'RUNNING'
+		AND (r.task_id IS NOT NULL OR u.follows_kind IS NOT TRUE) LIMIT 1),
 	    CASE WHEN u.status <> 'RUNNING' OR u.provider IS NULL THEN NULL
 		WHEN r.task_id IS NULL THEN payonce.order_json(u)
 		ELSE payonce.order_json(payonce.task_head(u.id, u.kind,
@@ -138,4 +139,12 @@ BEGIN
 	  LEFT JOIN payonce.duration d ON d.kind = u.kind
 	   AND d.model = coalesce(u.model, '')
 	 ORDER BY u.priority, u.turn, u.id;
+	-- Tasks that move to another model are rare, and take a second pass so that the others
+	-- are read only once.
+	GET DIAGNOSTICS v_count = ROW_COUNT;
+	IF v_count < cardinality(p_ids) THEN
+		v_moved := payonce.forget_former_models(p_ids, p_kinds, p_providers, p_models);
+		RETURN QUERY SELECT * FROM payonce.hand_out(p_owner, v_moved, p_kinds, p_providers,
+		    p_models, p_lease_s, p_expired, p_spools);
+	END IF;
 END $$;

@@ -3,20 +3,26 @@
 -- A task whose order names no model follows its kind until it has a mark.  Every other
 -- task keeps the provider of its first claim, and waits for a host that has it.
 
--- Whether a task without a provider or model will follow its kind.  The keys of batch
--- rows and gateway calls stand for one model.
-CREATE OR REPLACE FUNCTION payonce.may_follow_kind(p_task bigint, p_kind text, p_input jsonb)
-RETURNS boolean
+-- Whether the task is a batch row or a gateway call, whose key stands for one model.
+CREATE OR REPLACE FUNCTION payonce.is_keyed_by_model(p_task bigint, p_job bigint) RETURNS boolean
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 BEGIN
-	IF EXISTS (SELECT FROM payonce.batch_task b WHERE b.task_id = p_task)
-	    OR EXISTS (SELECT FROM payonce.call c WHERE c.task_id = p_task) THEN
-		RETURN false;
-	END IF;
-	RETURN payonce.own_model(p_kind, NULL, p_input) IS NULL;
+	RETURN p_job IS NOT NULL AND EXISTS (SELECT FROM payonce.batch_task b WHERE b.task_id = p_task)
+	    OR EXISTS (SELECT FROM payonce.call c WHERE c.task_id = p_task);
 END $$;
+
+-- The value of follows_kind after a claim.  p_provider and p_input_model are the kind's.
+CREATE OR REPLACE FUNCTION payonce.will_follow_kind(t payonce.generation_task, p_provider text,
+    p_input_model text) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+	SELECT CASE
+	    WHEN num_nonnulls(t.provider, t.model) > 0 OR p_provider IS NULL THEN t.follows_kind
+	    WHEN payonce.is_keyed_by_model(t.id, t.job_id) THEN false
+	    WHEN t.input ? p_input_model THEN payonce.own_model(t.kind, NULL, t.input) IS NULL
+	    ELSE true END
+$$;
 
 -- The model of the task's next attempt or retry; NULL stands for that of its kind.
 CREATE OR REPLACE FUNCTION payonce.next_model(t payonce.generation_task) RETURNS text
@@ -32,17 +38,32 @@ LANGUAGE sql IMMUTABLE AS $$
 	    AND (t.provider IS DISTINCT FROM p_provider OR t.model IS DISTINCT FROM p_model)
 $$;
 
--- Part of a claim.  The tasks that move are then served like those that were never claimed.
+-- Whether a claim for this provider and model moves the task to them.
+CREATE OR REPLACE FUNCTION payonce.moves_at_claim(t payonce.generation_task, p_provider text,
+    p_model text) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT t.submit_started_at IS NULL AND num_nonnulls(t.provider, t.model) > 0
+	    AND payonce.would_move(t, p_provider, p_model)
+$$;
+
+-- Part of a claim.  Returns the tasks that move, which are then like those never claimed.
 CREATE OR REPLACE FUNCTION payonce.forget_former_models(p_ids bigint[], p_kinds text[],
-    p_providers text[], p_models text[]) RETURNS void
+    p_providers text[], p_models text[]) RETURNS bigint[]
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
+DECLARE
+	v_moved	bigint[];
 BEGIN
-	UPDATE payonce.generation_task t SET provider = NULL, model = NULL
-	  FROM unnest(p_ids) AS g(id), unnest(p_kinds, p_providers, p_models) AS k(kind, provider, model)
-	 WHERE t.id = g.id AND (k.kind = t.kind AND t.submit_started_at IS NULL
-	   AND payonce.would_move(t, k.provider, k.model)) IS TRUE;
+	WITH moved AS (
+		UPDATE payonce.generation_task t SET provider = NULL, model = NULL
+		  FROM unnest(p_ids) AS g(id),
+		       unnest(p_kinds, p_providers, p_models) AS k(kind, provider, model)
+		 WHERE t.id = g.id
+		   AND (k.kind = t.kind AND payonce.moves_at_claim(t, k.provider, k.model)) IS TRUE
+		RETURNING t.id)
+	SELECT coalesce(array_agg(m.id), '{}') INTO v_moved FROM moved m;
+	RETURN v_moved;
 END $$;
 
 -- Whether the next step of an open task needs a provider that is not among p_providers.

@@ -285,7 +285,7 @@ WAYS = {
     ),
     "samples": Way(4, TEXT_KINDS, by_sampling, key_share=0, is_recent=True, ages=()),
     "capped": Way(6, ["capped"], by_capped, is_recent=True, ages=()),
-    "moving": Way(6, ["moving"], clients.by_sql, sql=b"payonce.may_follow_kind", ages=()),
+    "moving": Way(6, ["moving"], clients.by_sql, sql=b"payonce.forget_former_models", ages=()),
     "top-up": Way(4, TEXT_KINDS, by_top_up, sql=b"payonce.wake_tasks", ages=()),
     "photo": Way(6, ["picture"], by_photo, sql=b"payonce.attach_part", ages=()),
     "shop": Way(4, ["picture"], by_shop, sql=b"payonce.purge_customer", ages=()),

@@ -119,6 +119,7 @@ RETURNS void LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 DECLARE
 	v_carrier	bigint;
+	v_input_model	text := (SELECT k.input_model FROM payonce.kind k WHERE k.kind = b.kind);
 BEGIN
 	PERFORM payonce.check_numbers();
 	INSERT INTO payonce.generation_task (kind, provider, model, own_id, input, run_at, due)
@@ -137,8 +138,7 @@ BEGIN
 		       lease_owner = payonce.batch_owner(), lease_expires_at = 'infinity',
 		       lease_token = nextval('payonce.lease_token_seq'),
 		       provider = p_provider, model = p_model,
-		       follows_kind = CASE WHEN num_nonnulls(t.provider, t.model) = 0
-			THEN payonce.may_follow_kind(t.id, t.kind, t.input) ELSE t.follows_kind END,
+		       follows_kind = payonce.will_follow_kind(t, p_provider, v_input_model),
 		       own_id = b.own_id || '-' || a.n,
 		       sent_input = CASE WHEN t.attachments IS NULL
 			AND (t.step IS NULL OR t.parent_count = 0) THEN t.sent_input

@@ -85,9 +85,19 @@ class Moves(Case):
         self.assertEqual(self.claim(), {task: (NEW[0], "zenith-2")})
         self.assertEqual(db.execute("SELECT provider FROM payonce.past_attempt"), OLD[0])
 
+    def test_one_claim_takes_moved_and_new_tasks_once(self):
+        moved = self.refused(order())
+        self.configure(NEW)
+        new = order()
+        self.assertEqual(self.claim(), {moved: NEW, new: NEW})
+        claims = "SELECT count(*) FROM payonce.task_event WHERE reason = 'claimed' AND task_id = %s"
+        self.assertEqual([db.execute(claims, task) for task in (moved, new)], ["2", "1"])
+
     def test_other_tasks_stay(self):
         named, in_input, batch_row, older = order("named"), order(given={"model": "named"}), order(), order()
-        db.execute("INSERT INTO payonce.batch_task (task_id, job_id, name) VALUES (%s, 1, 'fox')", batch_row)
+        job = int(db.execute("SELECT payonce.lock_job('batch foxes')"))
+        db.execute("UPDATE payonce.generation_task SET job_id = %s WHERE id = %s", job, batch_row)
+        db.execute("INSERT INTO payonce.batch_task (task_id, job_id, name) VALUES (%s, %s, 'fox')", batch_row, job)
         for task in named, in_input, batch_row, older:
             self.claim()
             self.write(task, "mark", cost=1)
