@@ -2,8 +2,10 @@
 
 import concurrent.futures
 import contextlib
+import datetime
 import json
 import random
+import re
 import shutil
 import threading
 import time
@@ -231,6 +233,15 @@ def note_crashes(site):
             site.history.add("crash", host=log.stem, detail=line)
 
 
+def note_late_deaths(site):
+    """A gateway whose fetch launcher was killed exits only when it next needs that process."""
+    for host in {fault["host"] for fault in site.history.of("fault") if fault["name"] == "kill-gateway"}:
+        log = (site.top / f"{host}.log").read_text(errors="replace")
+        for stamp in re.findall(r"^(\S+) payonce-gateway\S* fatal: the fetch launcher has died$", log, re.M):
+            died = round(datetime.datetime.fromisoformat(stamp).timestamp() - site.history.epoch, 3)
+            site.history.add("late_death", at=died, began=died, name="kill-gateway", lane="host", host=host)
+
+
 def run(site, seed, names, seconds, sdk, density):
     history, chance = site.history, random.Random(seed)
     history.add(
@@ -316,4 +327,5 @@ def run(site, seed, names, seconds, sdk, density):
     for row in read_rows(site, dead_id, with_ended=True):
         history.add("row", **row)
     note_crashes(site)
+    note_late_deaths(site)
     history.add("phase", name="done")

@@ -452,6 +452,7 @@ CASES = [
     ("", abandoned(16, key="k")),
     ("", abandoned(16).fault(10, 12, "kill-gateway", "north")),
     ("unwanted-purchase", abandoned(30).fault(10, 12, "kill-gateway", "north")),
+    ("", abandoned(16).add(11, "late_death", began=11, name="kill-gateway", lane="host", host="north")),
     ("unwanted-purchase", abandoned(16).fault(10, 15, "vendor-outage")),
     ("unwanted-purchase", Forged().charge()),
     ("", canceled().call(state="canceled")),

@@ -79,7 +79,7 @@ class Books:
         """The faults of these names or lanes that overlap a period, and may affect a host."""
         return [
             f
-            for f in self.events["fault"]
+            for f in self.events["fault"] + self.events["late_death"]
             if {f["name"], f["lane"]} & set(names)
             and f.get("failed", f["began"]) <= between[1]
             and f.get("promoted", f["at"]) >= between[0]
