@@ -26,10 +26,42 @@ BEGIN
 	    AND payonce.is_same_input(t.input, coalesce(p_step->'input', '{}'));
 END $$;
 
+-- Whether this order spells the input of a failed step differently.  A provider may have
+-- refused 7.0 where it takes 7, and would then also refuse the steps that it has not seen.
+CREATE OR REPLACE FUNCTION payonce.corrects_spelling(p_job bigint, p_steps jsonb) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+DECLARE
+	v_listed	bigint[] := (SELECT j.tasks FROM payonce.job j WHERE j.id = p_job);
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.generation_task t
+	    WHERE t.id = ANY (v_listed) AND (t.status = 'FAILED') IS TRUE
+	      AND t.input = p_steps->t.step->'input'
+	      AND t.input::text <> (p_steps->t.step->'input')::text);
+END $$;
+
+-- Whether the task t stays if its input is only spelled differently.
+CREATE OR REPLACE FUNCTION payonce.survives_respelling(t payonce.generation_task,
+    p_is_correction boolean) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_is_unsent	boolean := t.status IN ('WAITING', 'PENDING', 'CANCELED')
+			    AND t.submit_started_at IS NULL;
+BEGIN
+	IF t.status = 'FAILED' OR (p_is_correction AND v_is_unsent) THEN
+		-- A new signature corrects nothing.
+		RETURN EXISTS (SELECT FROM payonce.signed_urls(t.input));
+	END IF;
+	RETURN true;
+END $$;
+
 -- The digest under which a step is stored.  If one of the earlier tasks of that name has
 -- the same input in another spelling, or with other signatures, the step keeps its digest.
 CREATE OR REPLACE FUNCTION payonce.stored_digest(p_step jsonb, p_parents jsonb,
-    p_earlier bigint[]) RETURNS text
+    p_earlier bigint[], p_is_correction boolean) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
@@ -44,8 +76,7 @@ BEGIN
 	  FROM payonce.generation_task t, right(t.dedupe_key, 64) d(digest)
 	 WHERE t.id = ANY (p_earlier) AND (d.digest = v_exact
 	    OR payonce.is_same_step(t, p_step, p_parents)
-		-- A provider may have refused 7.0 where it takes 7.  A new signature corrects nothing.
-		AND (t.status <> 'FAILED' OR EXISTS (SELECT FROM payonce.signed_urls(t.input))))
+		AND payonce.survives_respelling(t, p_is_correction))
 	 ORDER BY d.digest <> v_exact, t.id DESC LIMIT 1;
 	RETURN coalesce(v_earlier, v_exact);
 END $$;
@@ -91,6 +122,7 @@ DECLARE
 	v_earlier		jsonb;			-- step: its tasks of earlier orders
 	v_ids			jsonb := '{}'::jsonb;	-- step: its task
 	v_digests		jsonb := '{}'::jsonb;	-- step: its digest
+	v_is_correction		boolean := false;
 	v_parent_ids		bigint[];
 	v_digest		text;
 	v_key			text;
@@ -102,6 +134,12 @@ BEGIN
 		SELECT jsonb_object_agg(e.step, e.ids::text) INTO v_earlier
 		  FROM (SELECT t.step, array_agg(t.id) AS ids FROM payonce.generation_task t
 			 WHERE t.job_id = p_job AND t.step IS NOT NULL GROUP BY t.step) e;
+		v_is_correction := payonce.corrects_spelling(p_job, v_steps);
+	END IF;
+	-- A step that is replaced as unsent must not be claimed before it is withdrawn.
+	IF v_is_correction AND NOT p_is_dry THEN
+		PERFORM FROM payonce.generation_task t WHERE t.job_id = p_job AND t.finished_at IS NULL
+		  ORDER BY t.id FOR NO KEY UPDATE;
 	END IF;
 	FOREACH step_name IN ARRAY payonce.sort_steps(v_waits) LOOP
 		spec := v_steps->step_name;
@@ -110,7 +148,8 @@ BEGIN
 		    coalesce(array_agg((v_ids->>p.name)::bigint ORDER BY p.ord), '{}')
 		  INTO parent_digests, v_parent_ids
 		  FROM jsonb_array_elements_text(parents) WITH ORDINALITY AS p(name, ord);
-		v_digest := payonce.stored_digest(spec, parent_digests, (v_earlier->>step_name)::bigint[]);
+		v_digest := payonce.stored_digest(spec, parent_digests, (v_earlier->>step_name)::bigint[],
+		    v_is_correction);
 		v_key := p_prefix || format('/%s/%s', step_name, v_digest);
 		SELECT t.id INTO task_id FROM payonce.generation_task t WHERE t.dedupe_key = v_key;
 		is_new := task_id IS NULL;

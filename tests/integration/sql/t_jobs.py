@@ -307,6 +307,16 @@ class Edit(Case):
         self.assertEqual((status(failed["job_id"]), claim()), ("FAILED", []))
         self.assertEqual(edit(shots(a=7.5, b=8)), (1, []))
 
+    def test_a_corrected_spelling_reaches_the_steps_that_were_not_sent(self):
+        edit(shots(a=7.0, b=7.0, c=7.0, d=7.0))
+        sent, refused = Task("mark", "record"), Task("mark", "fail")
+        db.execute("SELECT payonce.cancel(task_id) FROM payonce.job_task WHERE name = 'c'")
+        self.assertEqual(edit(shots(a=7, b=7.0, c=7, d=7)), (0, []))
+        self.assertEqual(edit(shots(a=7, b=7, c=7, d=7)), (3, []))
+        sent.write("done")
+        self.assertEqual([Task("mark", "done").claimed["input"] for _ in "bcd"], ['{"seconds": 7}'] * 3)
+        self.assertEqual((status(refused["job_id"]), claim()), ("SUCCEEDED", []))
+
     def test_only_renamed_paid_work_is_warned_of(self):
         edit(shots(a=1, b=2, c=3, d=4))
         done, _, _ = Task("mark", "done"), Task("mark", "fail"), Task("mark", "done")
