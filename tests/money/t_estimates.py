@@ -201,6 +201,12 @@ class SimilarBills(Case):
         self.assertEqual(self.shown(None, text="a" * 5000), (0.5, "the price list"))
         self.assertEqual(self.shown(None, text="Hello, Bob")[0], 0.01)
 
+    def test_a_minimum_charge_does_not_scale_a_text_of_similar_length(self):
+        price("cost=0.0001*characters:/text")
+        for bill, length in (0.5, 5000), (0.5, 5000), (0.01, 30):
+            buy(None, bill, text="a" * length)
+        self.assertEqual([self.shown(None, text="a" * length)[0] for length in (30, 60, 150)], [0.01, 0.01, 0.015])
+
     def test_clips_without_a_length_do_not_scale_those_with_one(self):
         for factor in "/seconds|15", "/seconds|auto|15":
             price(f"about=0.3024*{factor}")
@@ -238,6 +244,22 @@ class SimilarBills(Case):
             price(f"cost=0.08*/seconds\n/unused={rate} cost=1")
             buy_three(rate)
             self.assertEqual(self.shown(100)[0], expected)
+
+    def test_a_greater_difference_counts_unless_an_option_explains_it(self):
+        db.execute("SAVEPOINT unbilled")
+        for rate, bought, asked, expected in (
+            (0.24, {}, {"loop": True}, 1.2),
+            (0.24, {"audio": True}, {}, 0.4),
+            (0.032, {"loop": True}, {}, 0.16),
+            (0.032, {}, {"audio": True}, 0.4),
+            (0.24, {"image": "a fox"}, {"image": "a hen"}, 1.2),
+            (0.032, {"image": "a fox"}, {"image": "a hen"}, 0.16),
+            (0.24, {"size": "hd"}, {"size": "sd"}, 0.4),
+        ):
+            db.execute("ROLLBACK TO unbilled")
+            price("cost=0.08*/seconds\n/image=* cost=0.08*/seconds\n/size=sd,hd cost=0.08*/seconds")
+            buy_three(rate, **bought)
+            self.assertEqual(self.shown(5, **asked)[0], expected, (bought, asked))
 
 
 class ChosenLengths(Case):

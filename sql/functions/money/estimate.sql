@@ -8,6 +8,7 @@
 -- of the price list, the members that it states for that line, and the options that it turns on.
 -- A length that the model chooses is not stated.  It gives {"is_at_maximum": true} instead,
 -- which sets the request apart from one that gets a fixed default.
+-- The value of a member that the line only requires to be present is {"any": ...}.
 CREATE OR REPLACE FUNCTION payonce.price_traits(p_line text, p_input jsonb) RETURNS jsonb
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -18,9 +19,9 @@ DECLARE
 	v_value		text;
 BEGIN
 	FOR v_member IN
-		SELECT m[1] = 'length:' AS counts_bytes, m[2] AS path, m[3] = '=' AS is_condition,
+		SELECT m[1] = 'length:' AS counts_bytes, m[2] AS path, m[3] AS condition,
 		    m[4] IS NOT NULL AS has_maximum, m[4] AS default_value
-		  FROM regexp_matches(p_line, '(^|[ =*+]|\w+:)/([^ =*+|]+)(=?)(?:\|([^ *+|]+)\|)?', 'g') m
+		  FROM regexp_matches(p_line, '(^|[ =*+]|\w+:)/([^ =*+|]+)(=\*|=|)(?:\|([^ *+|]+)\|)?', 'g') m
 	LOOP
 		v_value := p_input #>> string_to_array(v_member.path, '/');
 		IF v_member.has_maximum
@@ -31,7 +32,9 @@ BEGIN
 		CONTINUE WHEN v_value IS NULL;
 		-- In other scripts than Latin, bytes overstate the billed characters.
 		CONTINUE WHEN v_member.counts_bytes AND octet_length(v_value) > 1.1 * length(v_value);
-		IF v_member.is_condition THEN
+		IF v_member.condition = '=*' THEN
+			v_traits := v_traits || jsonb_build_object('any', v_member.path || '=' || md5(v_value));
+		ELSIF v_member.condition = '=' THEN
 			v_traits := v_traits || to_jsonb(v_member.path || '=' || md5(v_value));
 		ELSE
 			v_traits := v_traits || to_jsonb(v_member.path);
@@ -93,6 +96,15 @@ BEGIN
 	    HAVING count(*) >= 3);
 END $$;
 
+-- Whether a request with the traits p_more has every option of one with p_fewer.
+CREATE OR REPLACE FUNCTION payonce.has_options_of(p_more jsonb, p_fewer jsonb) RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN p_more @> jsonb_path_query_array(p_fewer, '$[*] ? (!exists(@."any"))');
+END $$;
+
 -- The median ratio of the bills in formula_scale() that apply to a request, and their number.
 -- The other arguments describe the request.  The ratio is NULL if the formula stands.
 CREATE OR REPLACE FUNCTION payonce.scale_ratio(p_bills jsonb, p_listed numeric, p_traits jsonb,
@@ -100,23 +112,42 @@ CREATE OR REPLACE FUNCTION payonce.scale_ratio(p_bills jsonb, p_listed numeric, 
 LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
+DECLARE
+	v_large_ratio	float8;
+	v_unexplained	bigint;
 BEGIN
+	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY greatest(b.ratio, 1)) INTO v_large_ratio
+	  FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric, traits jsonb)
+	 WHERE b.traits = p_traits AND b.listed > p_listed * 5;
+
 	-- Similar bills decide alone, however few.  Size matters because of minimum charges.
-	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY b.ratio), count(*) INTO ratio, bills
+	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY CASE
+		-- Larger requests show that this bill is a minimum, so only its amount counts.
+		WHEN b.listed < p_listed AND b.ratio > v_large_ratio
+		THEN greatest(v_large_ratio, b.ratio * b.listed / p_listed)
+		ELSE b.ratio END), count(*) INTO ratio, bills
 	  FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric, traits jsonb)
 	 WHERE b.traits = p_traits AND b.listed BETWEEN p_listed / 5 AND p_listed * 5;
 	IF bills > 0 THEN
 		RETURN;
 	END IF;
 
-	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY b.ratio), count(*) INTO ratio, bills
-	  FROM jsonb_to_recordset(p_bills) b(ratio float8, traits jsonb, is_loose boolean)
+	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY b.ratio), count(*),
+	    -- Neither size nor an option explains why these are so high or low.
+	    count(*) FILTER (WHERE b.listed BETWEEN p_listed / 5 AND p_listed * 5 AND CASE
+		WHEN b.ratio > 2 THEN payonce.has_options_of(p_traits, b.traits)
+		WHEN b.ratio < 0.5 THEN payonce.has_options_of(b.traits, p_traits) END)
+	  INTO ratio, bills, v_unexplained
+	  FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric, traits jsonb,
+		is_loose boolean)
 	 -- A loose bill changes a firm price only if it has all of this request's traits.
 	 WHERE (NOT p_is_firm OR NOT b.is_loose OR b.traits @> p_traits)
 	   -- A clip that was shorter than its maximum says nothing about the rate.
 	   AND NOT (b.ratio < 1 AND b.traits @> '[{"is_at_maximum": true}]');
+	IF bills < 3 THEN
+		ratio := NULL;
 	-- Unlike requests can show a discount or a surcharge, but not a greater difference.
-	IF bills < 3 OR ratio NOT BETWEEN 0.5 AND 2 THEN
+	ELSIF ratio NOT BETWEEN 0.5 AND 2 AND v_unexplained * 2 <= bills THEN
 		ratio := NULL;
 	END IF;
 END $$;
