@@ -168,8 +168,10 @@ history_run(struct super *super)
 
 	rules_run(super);
 	if (s->state >= SESSION_CLAIMS &&
-	    !mono_is_before(mono_now(), h->next_beat))
+	    !mono_is_before(mono_now(), h->next_beat)) {
+		rules_notice_keys(super);
 		history_beat(super);
+	}
 	if (s->state == SESSION_READY) {
 		receipts_run(super);
 		return;

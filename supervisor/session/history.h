@@ -72,7 +72,9 @@ bool	 purged_has_ended(struct super *, pid_t, int status);
 /* ---- within the room ---------------------------------------------------- */
 
 /* rules.c: rules_add() gives a call the arguments of payonce.configure(). */
-void	 rules_add(const struct super *, struct db_call *);
+void	 rules_add(struct super *, struct db_call *);
+/* Resumes the tasks of a provider whose key has returned without a reload. */
+void	 rules_notice_keys(struct super *);
 
 /* receipts.c */
 /*

@@ -29,11 +29,23 @@ static int	put_budget(struct buf *, const struct conf_budget *);
 static int	put_members(struct buf *, const struct member *, size_t count);
 static void	on_told(struct super *, enum db_outcome, PGresult *, void *);
 
+static size_t
+count_providers(const struct conf *conf)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < conf->nproviders; i++)
+		if (usable_has_provider(conf, conf->providers[i].desc->name))
+			count++;
+	return count;
+}
+
 void
-rules_add(const struct super *super, struct db_call *c)
+rules_add(struct super *super, struct db_call *c)
 {
 	struct buf rules;
 
+	super->session.nproviders = count_providers(super->conf);
 	buf_init(&rules, LIM_BIG);
 	db_call_add_text(c, super->host);
 	if (put_rules(&rules, super->conf) == 0)
@@ -46,6 +58,15 @@ rules_tell(struct super *super)
 {
 	super->session.has_new_rules = true;
 	rules_run(super);
+}
+
+void
+rules_notice_keys(struct super *super)
+{
+	if (count_providers(super->conf) <= super->session.nproviders)
+		return;
+	rules_tell(super);
+	tick_expect_late(super);
 }
 
 /* If two statements carried settings at once, the older might commit last. */

@@ -5,6 +5,7 @@
 #define PAYONCE_SUPERVISOR_SESSION_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "common/mono.h"
@@ -26,6 +27,7 @@ struct session {
 	bool			 is_fresh;	/* connected since we looked */
 	bool			 has_new_rules;	/* reloaded, but not yet sent */
 	bool			 is_configuring; /* configure() is in flight */
+	size_t			 nproviders;	/* usable ones last sent */
 	struct mono		 next_step;	/* not before */
 	char			*system_id;	/* of the server */
 	int64_t			 timeline;

@@ -49,6 +49,10 @@ class Move(local_rig.Case):
     def await_row(self, task, **expected):
         processes.wait(lambda: expected.items() <= self.row(task).items(), f"task {task} to have {expected}")
 
+    def slots_used(self):
+        status = json.loads(self.payonce("status", "--json"))
+        return [kind["slots_used"] for kind in status["kinds"] if kind["kind"] == "clip"]
+
     def test_every_film_ends(self):
         site, self.jobs = self.site, []
         site.vendor.RequestHandlerClass = OldVendor
@@ -75,8 +79,7 @@ class Move(local_rig.Case):
         problem = f"2 of kind clip (2 sent; the first is task {in_flight[0]}) wait for the provider replicate"
         for verb in "status", "doctor":
             self.assertIn(problem, " ".join(self.payonce(verb).split()))
-        status = json.loads(self.payonce("status", "--json"))
-        self.assertEqual([kind["slots_used"] for kind in status["kinds"] if kind["kind"] == "clip"], [0])
+        self.assertEqual(self.slots_used(), [0])
         advice = " ".join(self.payonce("show", in_flight[0]).split())
         command = shlex.split(re.search(r"restore the provider replicate .*? run `payonce -c \S+ (.*?)`", advice)[1])
         self.host.write_secret("replicate", "north")
@@ -91,6 +94,22 @@ class Move(local_rig.Case):
         self.assertNotIn("restore the provider", self.payonce("status"))
         charges = collections.Counter(charge["tag"] for charge in site.history.of("charge"))
         self.assertEqual(charges, {tag_in(f"tag{n}"): 1 for n in range(1, 7)})
+        self.check_a_key_that_returns_without_a_reload()
+
+    def check_a_key_that_returns_without_a_reload(self):
+        """A heartbeat notices it, three times in a lease."""
+        self.site.settings = self.site.settings.replace("lease = 60", "lease = 12")
+        self.use(OLD)
+        task = self.film("tag7 takes=9999")
+        self.await_row(task, status="SUBMITTED")
+        (self.host.dir / "secrets/replicate").unlink()
+        self.use(NEW)
+        processes.wait(lambda: self.db.rows("SELECT FROM payonce.missing_providers()"), "the key to be missed")
+        processes.wait(lambda: self.slots_used() == [0], "the host to give the task back")
+        self.host.write_secret("replicate", "north")
+        for generation in self.site.vendor.generations.values():
+            generation.seconds = 0
+        self.ended(task)
 
 
 if __name__ == "__main__":
