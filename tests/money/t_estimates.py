@@ -288,6 +288,17 @@ class ChosenLengths(Case):
         self.buy_chosen(-1, -1, -1, bill=1.8)
         self.assertEqual(self.shown(10)[0], 1.2)
 
+    def test_a_discount_stays_when_the_list_gains_a_maximum(self):
+        """The upgrade to 0.12 changes these lines.  Three later bills replace the earlier ones."""
+        price("about=0.08*/seconds|15")
+        self.buy_chosen(10, 10, 10, 10, bill=0.64)
+        price("about=0.08*/seconds|auto|15")
+        db.execute("SELECT payonce.add_up_spend()")
+        for _ in range(3):
+            self.assertEqual(self.shown(5)[0], 0.32)
+            buy(10, 0.8, tariff="with a maximum")
+        self.assertEqual(self.shown(5), (0.4, "the price list"))
+
     def test_an_earlier_host_may_store_its_own_list(self):
         """During a rolling upgrade, the host that has loaded its configuration last decides."""
         new, old = "about=0.08*/seconds|auto|15", "about=0.08*/seconds|15\n/seconds=auto about=0.08*15"
