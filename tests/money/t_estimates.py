@@ -242,8 +242,17 @@ class SimilarBills(Case):
     def test_unlike_bills_scale_only_between_half_and_double(self):
         for rate, expected in (0.039, 8), (0.04, 4), (0.16, 16), (0.161, 8):
             price(f"cost=0.08*/seconds\n/unused={rate} cost=1")
-            buy_three(rate)
+            for _ in range(3):
+                buy(5, round(5 * rate, 6))
             self.assertEqual(self.shown(100)[0], expected)
+
+    def test_bills_in_proportion_to_their_size_scale_every_size(self):
+        db.execute("SAVEPOINT unbilled")
+        for bills, expected in ((0.96, 1.2, 1.44), 14.4), ((0.128, 0.16, 0.192), 1.92), ((1.32, 1.4, 1.48), 4.8):
+            db.execute("ROLLBACK TO unbilled")
+            for seconds, bill in zip((4, 5, 6), bills, strict=True):
+                buy(seconds, bill)
+            self.assertEqual(self.shown(60)[0], expected)
 
     def test_a_greater_difference_counts_unless_an_option_explains_it(self):
         db.execute("SAVEPOINT unbilled")

@@ -122,6 +122,7 @@ AS $$
 DECLARE
 	v_large_ratio	float8;
 	v_unexplained	bigint;
+	v_is_rate	boolean;
 BEGIN
 	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY greatest(b.ratio, 1)) INTO v_large_ratio
 	  FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric, traits jsonb)
@@ -139,9 +140,13 @@ BEGIN
 		RETURN;
 	END IF;
 
+	-- Bills of different sizes with one ratio are neither a minimum charge nor a fee.
+	SELECT max(b.listed) >= 1.4 * min(b.listed) AND max(b.ratio) <= 1.05 * min(b.ratio)
+	  INTO v_is_rate FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric);
+
 	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY b.ratio), count(*),
 	    -- Neither size nor an option explains why these are so high or low.
-	    count(*) FILTER (WHERE b.listed BETWEEN p_listed / 5 AND p_listed * 5 AND CASE
+	    count(*) FILTER (WHERE (v_is_rate OR b.listed BETWEEN p_listed / 5 AND p_listed * 5) AND CASE
 		WHEN b.ratio > 2 THEN payonce.has_options_of(p_traits, b.traits)
 		WHEN b.ratio < 0.5 THEN payonce.has_options_of(b.traits, p_traits) END)
 	  INTO ratio, bills, v_unexplained
