@@ -80,6 +80,7 @@ libgateway_a_SOURCES = \
 	gateway/run/ticket.c \
 	gateway/run/ticket.h \
 	gateway/run/ticket_bytes.c \
+	gateway/run/ticket_name.c \
 	gateway/run/ticket_response.c \
 	gateway/run/unlisted_path.c \
 	gateway/run/upload.c \

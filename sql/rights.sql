@@ -144,7 +144,7 @@ GRANT EXECUTE ON FUNCTION payonce.run_route, payonce.run_miss, payonce.run_recal
     payonce.run_source, payonce.run_keep_download, payonce.run_download_of TO payonce_gateway;
 GRANT EXECUTE ON FUNCTION payonce.run_exempt, payonce.run_note_upload,
     payonce.run_file_of, payonce.run_note_ticket, payonce.run_note_bytes,
-    payonce.run_file_stand_in TO payonce_gateway;
+    payonce.run_has_tickets, payonce.run_file_stand_in TO payonce_gateway;
 GRANT EXECUTE ON FUNCTION payonce.run_list_saved, payonce.run_set_estimate
     TO payonce_operator;
 GRANT EXECUTE ON FUNCTION payonce.run_decide, payonce.run_decide_expected

@@ -8,6 +8,9 @@
  * (response/result_files.c), and may pass it to a call that was bought with the
  * original URL.  That form of the request therefore counts if the run does not
  * know the one that was sent.
+ *
+ * A ticket's file has a new name at each start.  That name is replaced inside
+ * a text too, such as a tool's result or a link, whichever vendor gets it.
  */
 #include <string.h>
 
@@ -20,6 +23,7 @@
 #include "provider/unlisted_api.h"
 
 enum { URL_MAX = 16 << 10, PIECE = 4096, FILE_NAME_MAX = 2048 };
+enum { TEXT_MAX = 1 << 20 };
 
 static bool
 is_url(struct jtext string)
@@ -84,6 +88,38 @@ put_digest(struct buf *list, struct jtext string)
 	    buf_printf(list, "[\"%s\"]", is_valid ? digest : "");
 }
 
+/* As ticket_name_find().  A very long string is a file's bytes. */
+static size_t
+find_name(struct jtext string, const char **at)
+{
+	if (string.len > TEXT_MAX || is_inline(string))
+		return 0;
+	return ticket_name_find(at, string.at + string.len - 1);
+}
+
+static int
+put_separator(struct buf *list)
+{
+	return buf_putc(list, buf_left(list) > 0 ? ',' : '[');
+}
+
+static int
+collect_names(struct buf *list, struct jtext string)
+{
+	const char	*at = string.at;
+	size_t		 len;
+	int		 rc = 0;
+
+	while (rc == 0 && (len = find_name(string, &at)) > 0) {
+		rc = put_separator(list);
+		if (rc == 0)
+			rc = buf_printf(list, "{\"name\":\"%.*s\"}", (int)len,
+			    at);
+		at += len;
+	}
+	return rc;
+}
+
 int
 content_collect(struct call *c)
 {
@@ -100,12 +136,15 @@ content_collect(struct call *c)
 	while (rc == 0 && jtext_next_string(&at, &string)) {
 		const bool	 is_link = may_name_file(string, with_tickets);
 
-		if (!is_link && !is_inline(string))
-			continue;
-		rc = buf_putc(&list, buf_left(&list) > 0 ? ',' : '[');
+		if (is_link || is_inline(string)) {
+			rc = put_separator(&list);
+			if (rc == 0 && is_link)
+				rc = buf_put(&list, string.at, string.len);
+			else if (rc == 0)
+				rc = put_digest(&list, string);
+		}
 		if (rc == 0)
-			rc = is_link ? buf_put(&list, string.at, string.len) :
-			    put_digest(&list, string);
+			rc = collect_names(&list, string);
 	}
 	if (rc == 0 && buf_left(&list) > 0 && (rc = buf_putc(&list, ']')) == 0)
 		c->preloaded.urls = buf_steal(&list, NULL);
@@ -122,8 +161,34 @@ content_begin(struct call *c, void (*then)(struct call *))
 }
 
 /*
- * The result has a row for each URL and inline file, in order.  The fallback
- * also has the original URL of each inline result.
+ * Reads the rows of the names inside a string, and copies the body from *done
+ * to the end of the last one that it replaces.
+ */
+static int
+replace_names(struct buf *body, struct jtext string, const PGresult *res,
+    int *row, const char **done)
+{
+	const char	*at = string.at;
+	size_t		 len;
+	int		 rc = 0;
+
+	while (rc == 0 && (len = find_name(string, &at)) > 0) {
+		const char	*quoted = db_text(res, (*row)++, "stand_in");
+
+		/* The whole string may have been replaced already. */
+		if (quoted != NULL && at >= *done) {
+			rc = buf_printf(body, "%.*s%.*s", (int)(at - *done),
+			    *done, (int)strlen(quoted) - 2, quoted + 1);
+			*done = at + len;
+		}
+		at += len;
+	}
+	return rc;
+}
+
+/*
+ * The result has a row for each URL, inline file and name, in order.  The
+ * fallback also has the original URL of each inline result.
  */
 static int
 identify(struct call *c, const PGresult *res, bool is_fallback)
@@ -139,18 +204,23 @@ identify(struct call *c, const PGresult *res, bool is_fallback)
 	buf_init(body, sent.max);
 	while (rc == 0 && jtext_next_string(&at, &string)) {
 		is_link = may_name_file(string, with_tickets);
-		if (!is_link && !is_inline(string))
-			continue;
+		name = NULL;
 		if (is_link && !is_fallback)
 			result_urls_inline(c, string, res, row);
-		name = db_text(res, row++, is_link ? "stand_in" : "address");
-		if (name == NULL || (!is_link && !is_fallback))
-			continue;
-		rc = buf_printf(body, "%.*s%s", (int)(string.at - done), done,
-		    name);
-		is_changed |= !is_fallback || !is_link;
-		done = at;
+		if (is_link || is_inline(string))
+			name = db_text(res, row++,
+			    is_link ? "stand_in" : "address");
+		if (name != NULL && (is_link || is_fallback)) {
+			rc = buf_printf(body, "%.*s%s", (int)(string.at - done),
+			    done, name);
+			is_changed |= !is_link;
+			done = at;
+		}
+		if (rc == 0)
+			rc = replace_names(body, string, res, &row, &done);
 	}
+	if (!is_fallback)
+		is_changed = done != buf_text(&sent);
 	if (rc == 0 && is_changed && (rc = buf_puts(body, done)) == 0)
 		rc = is_fallback ? identity_add_fallback(c) :
 		    identity_compute(c);
@@ -174,14 +244,18 @@ on_resolved(void *arg, const PGresult *res)
 		buf_done(&c->order.body);
 }
 
+/* A text may have thousands of ids, so they are looked up only for tickets. */
 void
 content_resolve(struct call *c)
 {
 	result_urls_look_up(c, "SELECT f.*, coalesce('\"payonce-upload:' || "
-	    "f.content || '\"', payonce.run_file_stand_in($1, $2, nullif($5, "
-	    "''), u.string)) AS stand_in FROM json_array_elements($3) WITH "
-	    "ORDINALITY u(string, n), payonce.run_file_of($1, $2, coalesce("
-	    "decode(u.string->>0, 'hex'), sha256(convert_to(u.string #>> '{}', "
-	    "'UTF8'))), $4) f ORDER BY u.n", c->preloaded.urls,
-	    has_tickets(c) ? c->run.attempt : "", on_resolved);
+	    "f.content || '\"', CASE WHEN (SELECT payonce.run_has_tickets($1, "
+	    "$2)) THEN payonce.run_file_stand_in($1, $2, $5, "
+	    "coalesce(u.string->'name', u.string)) END) AS stand_in "
+	    "FROM json_array_elements($3) WITH ORDINALITY u(string, n) "
+	    "LEFT JOIN LATERAL (SELECT * FROM payonce.run_file_of($1, $2, "
+	    "coalesce(decode(u.string->>0, 'hex'), sha256(convert_to("
+	    "u.string #>> '{}', 'UTF8'))), $4) WHERE u.string->'name' IS NULL "
+	    "OFFSET 0) f ON true ORDER BY u.n", c->preloaded.urls,
+	    c->run.attempt, on_resolved);
 }

@@ -30,6 +30,14 @@ void	ticket_admit(struct call *);
 /* Responds in place of the vendor, with the status in that column. */
 void	ticket_pretend(struct call *, const PGresult *, const char *body);
 
+/* ticket_name.c */
+
+/*
+ * Moves *at to the next possible name of a file, in a JSON string whose closing
+ * quote is at end.  Returns the name's length, or 0.
+ */
+size_t	ticket_name_find(const char **at, const char *end);
+
 /* ticket_response.c */
 
 /* Whether the relay's response is kept back until it is recorded. */

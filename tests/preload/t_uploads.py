@@ -14,6 +14,7 @@ from mocks.server import Scripted
 
 WARNING = "not compared"
 TICKET = "POST api.dev.runwayml.com/v1/uploads"
+TEXT = 'tag-text {"file": "NAME", "link": "https://cdn.example/NAME?small"}\nNAME.'
 PRICES = "--max-spend=50", "--price=/edits=0.5", "--price=/v1/edits=0.5"
 
 
@@ -85,6 +86,10 @@ class Compared(Case):
         self.assertEqual({subject[:3] for subject in subjects(second)}, {"bob"})
         self.assertEqual(self.edits("ann", ways, billed=0), first)
         self.assertEqual(self.edits("bob", ways, "--replay-only", billed=0), second)
+
+    def test_a_name_inside_a_text_for_another_vendor(self):
+        for photo, billed in ("ann", 4), ("ann", 0), ("bob", 4):
+            self.edits(photo, "runway leonardo", billed=billed, TELL=TEXT)
 
     def test_a_kill_after_the_charge(self):
         rig.kill_at_charge("tag-kim-runway", self.name, PYTHON, "uploads.py", "kim", "runway", more=PRICES)
@@ -165,6 +170,9 @@ class OwnInstance(Case):
         # A file that is new to the run is compared.
         for photo in "eve", "joe":
             self.assertEqual(subjects(self.clips(f"ann bob {photo}", billed=1, warns=True)), ["ann", "bob", photo])
+        self.name += "-text"
+        self.edits("ann", "leonardo", "--price=/edits=0.5", billed=2, TELL=TEXT, **released)
+        self.edits("ann", "leonardo", billed=0, warns=True, TELL=TEXT)
 
 
 if __name__ == "__main__":

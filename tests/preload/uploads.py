@@ -1,6 +1,7 @@
 """usage: python uploads.py PHOTO WAY...
 
 Uploads a photo in each of these ways, buys an edit of it, and prints the result.
+With TELL, it first sends that text to a chat model, with the upload's name in place of NAME.
 """
 
 import json
@@ -15,6 +16,7 @@ LEONARDO = "https://cloud.leonardo.ai/api/rest/v1", "LEONARDO_API_KEY"
 LUMA = "https://agents.lumalabs.ai/v1", "LUMA_AGENTS_API_KEY"
 TOGETHER = "https://api.together.ai/v1", "TOGETHER_API_KEY"
 DASHSCOPE = "https://dashscope-intl.aliyuncs.com/api/v1", "DASHSCOPE_API_KEY"
+OPENAI = "https://api.openai.com/v1", "OPENAI_API_KEY"
 RUNWAY = "https://api.dev.runwayml.com/v1", "RUNWAYML_API_SECRET"
 
 
@@ -88,4 +90,7 @@ def dashscope(photo):
 if __name__ == "__main__":
     for way in sys.argv[2:]:
         seller, name = globals()[way](f"<{sys.argv[1]}-{way}>".encode())
+        if text := os.environ.get("TELL"):
+            message = {"role": "user", "content": text.replace("NAME", name)}
+            call(OPENAI, "/chat/completions", json={"model": "gpt-4o-mini", "max_tokens": 9, "messages": [message]})
         print(call(seller, "/edits", json={"image": name}).json()["result"])

@@ -99,6 +99,16 @@ BEGIN
 	RETURN f.digest;
 END $$;
 
+CREATE OR REPLACE FUNCTION payonce.run_has_tickets(p_client text, p_name text) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.job j JOIN payonce.run_ticket t ON t.job_id = j.id
+	    WHERE j.dedupe_key = payonce.run_job_key(p_client, p_name));
+END $$;
+
 -- If this string of a request names such a file, the JSON string that replaces it in the
 -- request's identity; otherwise NULL.
 CREATE OR REPLACE FUNCTION payonce.run_file_stand_in(p_client text, p_name text, p_attempt text,

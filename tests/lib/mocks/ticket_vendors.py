@@ -11,6 +11,7 @@ from mocks.real_name_vendors import ROUTES
 
 BUCKET = "https://files.example"
 SIGNATURE = "?X-Amz-Credential=a%2Fb&X-Amz-Signature=00&key=k"
+UUID = "00000000-0000-4000-8000-000000000000"
 LEONARDO, LUMA, TOGETHER = "cloud.leonardo.ai/api/rest/v1", "agents.lumalabs.ai/v1", "api.together.ai/v1"
 unused, photos = set(), {}
 
@@ -44,7 +45,7 @@ def runway(request, bucket=BUCKET):
 
 def leonardo(request, url, name, fields):
     made = issue(request)
-    return {url: f"{BUCKET}/", name: made, fields: json.dumps({"key": f"users/{made}.jpg"})}
+    return {url: f"{BUCKET}/", name: f"{made}-{UUID}", fields: json.dumps({"key": f"users/{made}.jpg"})}
 
 
 def canvas(request):
