@@ -42,10 +42,31 @@ locate_artifact(const char *path)
 	return path != NULL && strstr(path, "/../") == NULL ? path : NULL;
 }
 
+/* The state directory's own path may have a part like "/artifacts/1.0/". */
+static const char *
+name_below(const char *artifacts_dir, const char *path)
+{
+	const size_t	 len = strlen(artifacts_dir);
+
+	if (path != NULL && strncmp(path, artifacts_dir, len) == 0 &&
+	    path[len] == '/' && len >= strlen("/artifacts"))
+		path += len - strlen("/artifacts");
+	return locate_artifact(path);
+}
+
+const char *
+locate_name(const char *state_dir, const char *path)
+{
+	char	 dir[PATH_MAX];
+
+	(void)snprintf(dir, sizeof(dir), "%s/artifacts", state_dir);
+	return name_below(dir, path);
+}
+
 char *
 locate_below(const char *artifacts_dir, const char *path)
 {
-	const char	*name = locate_artifact(path);
+	const char	*name = name_below(artifacts_dir, path);
 
 	if (name == NULL)
 		return mem_strdup(path);

@@ -16,6 +16,8 @@
  * each host and in the object store.
  */
 const char	*locate_artifact(const char *path);
+/* The same, but never a part of this state_dir that only looks like one. */
+const char	*locate_name(const char *state_dir, const char *path);
 /*
  * A row keeps the path at which a file was first saved, perhaps on another host
  * or before state_dir moved.  locate_here() is where this host keeps that file,

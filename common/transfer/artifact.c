@@ -393,9 +393,10 @@ artifact_find(const char *state_dir, uint64_t task, uint64_t attempt,
 }
 
 bool
-artifact_is_ours(uint64_t task, uint64_t attempt, const char *path)
+artifact_is_ours(const char *state_dir, uint64_t task, uint64_t attempt,
+    const char *path)
 {
-	const char *name = locate_artifact(path);
+	const char *name = locate_name(state_dir, path);
 	char dir[48];
 	const size_t len = (size_t)snprintf(dir, sizeof(dir), "%llu.%llu/",
 	    (unsigned long long)task, (unsigned long long)attempt);

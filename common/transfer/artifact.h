@@ -78,7 +78,8 @@ int	 artifact_find(const char *state_dir, uint64_t task,
  * artifact_is_ours(): the path names a file of this attempt's folder, under any
  * state_dir.  Open only what locate_here() makes of it.
  */
-bool	 artifact_is_ours(uint64_t task, uint64_t attempt, const char *path);
+bool	 artifact_is_ours(const char *state_dir, uint64_t task,
+	    uint64_t attempt, const char *path);
 void	 artifact_facts_done(struct artifact_facts *);
 
 /* artifact_type() is a MIME type; said may be NULL. */

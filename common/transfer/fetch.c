@@ -144,7 +144,8 @@ fetch_measure(const struct fetch *f, const char *stored,
 	char *here = NULL;
 	int rc = 0;
 
-	if (!artifact_is_ours(f->of.task, f->of.attempt, stored))
+	if (!artifact_is_ours(f->of.state_dir, f->of.task, f->of.attempt,
+	    stored))
 		return PO_ENOENT;
 	if ((here = locate_here(f->of.state_dir, stored)) == NULL)
 		return PO_ENOMEM;

@@ -323,7 +323,8 @@ result_list_saved(struct attempt of, const char *text,
 		a = &v->artifacts[i];
 		if (strcmp(a->encoding, "url") == 0 &&
 		    strncmp(a->value, ARTIFACT_MARK, skip) == 0 &&
-		    !artifact_is_ours(of.task, of.attempt, a->value + skip)) {
+		    !artifact_is_ours(of.state_dir, of.task, of.attempt,
+		    a->value + skip)) {
 			mem_free(a->encoding);
 			mem_free(a->value);
 		} else
@@ -610,7 +611,7 @@ result_answer_of(struct attempt of, const char *text,
 		rc = 0;
 	if (mark != NULL && strncmp(mark, ARTIFACT_MARK,
 	    strlen(ARTIFACT_MARK)) == 0) {
-		if (!artifact_is_ours(of.task, of.attempt,
+		if (!artifact_is_ours(of.state_dir, of.task, of.attempt,
 		    mark + strlen(ARTIFACT_MARK)))
 			rc = PO_ENOENT;
 		else if ((*ret = locate_here(of.state_dir,

@@ -38,8 +38,9 @@ exec_list_input(struct exec *x, const char *type, const char *path)
 static int
 add_file(struct exec *x, struct jtext file, bool is_paid)
 {
-	char	*path, *type = NULL, *sha256 = NULL;
-	int	 rc = dup_member(file, "path", &path);
+	const char	*name = NULL;
+	char		*path, *type = NULL, *sha256 = NULL;
+	int		 rc = dup_member(file, "path", &path);
 
 	/* Without a path the file was lost, and has only a URL. */
 	if (path == NULL)
@@ -51,8 +52,10 @@ add_file(struct exec *x, struct jtext file, bool is_paid)
 		rc = exec_list_input(x, type, path);
 	if (rc == 0)
 		rc = buf_put(&x->parent_paths, path, strlen(path) + 1);
-	if (rc == 0 && is_paid && locate_artifact(path) != NULL)
-		rc = backup_add(&x->backup, locate_artifact(path), sha256);
+	if (is_paid)
+		name = locate_name(x->backup.state_dir, path);
+	if (rc == 0 && name != NULL)
+		rc = backup_add(&x->backup, name, sha256);
 	mem_free(path);
 	mem_free(type);
 	mem_free(sha256);

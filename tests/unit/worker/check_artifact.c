@@ -222,8 +222,12 @@ static const struct {
 /* What a provider writes into its JSON must not name our other files. */
 START_TEST(test_ours)
 {
-	ck_assert_int_eq(artifact_is_ours(7, 1, owned[_i].path),
+	ck_assert_int_eq(artifact_is_ours("/s", 7, 1, owned[_i].path),
 	    owned[_i].want);
+	ck_assert(artifact_is_ours("/artifacts/1.0/s", 7, 1,
+	    "/artifacts/1.0/s/artifacts/7.1/0.png"));
+	ck_assert(!artifact_is_ours("/s", 7, 1,
+	    "/s/artifacts/8.1/artifacts/7.1/0.png"));
 }
 END_TEST
 
