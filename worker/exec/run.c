@@ -11,8 +11,10 @@
 
 #include <sys/mman.h>
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -158,21 +160,61 @@ exec_make_input(struct exec *x, int *ret_fd)
 	return rc;
 }
 
-static const char *
-exec_home(const struct exec *x)
+static bool
+exec_may_use_home(const struct exec *x, const char *home)
+{
+	const char *hidden = x->w->secrets_dir;
+	const size_t len = strlen(home);
+
+	if (access(home, W_OK | X_OK) == -1)
+		return false;
+	/* Landlock lets nobody read new files beside a hidden directory. */
+	return hidden == NULL || strncmp(hidden, home, len) != 0 ||
+	    hidden[len] != '/';
+}
+
+/* Makes a directory with a link to each entry of the home. */
+static int
+exec_mirror_home(const char *home, const char *mirror)
+{
+	DIR *dir = opendir(home);
+	const struct dirent *e = NULL;
+	int rc = 0;
+
+	if (dir == NULL)
+		return PO_EIO;
+	rc = fd_mkdir_p(mirror, 0750);
+	while (rc == 0 && (e = readdir(dir)) != NULL) {
+		char *target = mem_printf("%s/%s", home, e->d_name);
+		char *link = mem_printf("%s/%s", mirror, e->d_name);
+
+		if (target == NULL || link == NULL)
+			rc = PO_ENOMEM;
+		/* "." and ".." exist. */
+		else if (symlink(target, link) == -1 && errno != EEXIST)
+			rc = PO_EIO;
+		mem_free(target);
+		mem_free(link);
+	}
+	(void)closedir(dir);
+	return rc;
+}
+
+/* HOME is writable, and has the packages and settings of the user's home. */
+static int
+exec_put_home(const struct exec *x, struct exec_env *env)
 {
 	const struct passwd *user = getpwuid(geteuid());
-	const char *hidden = x->w->secrets_dir;
-	size_t len = 0;
+	char mirror[PATH_MAX];
 
-	if (user == NULL || access(user->pw_dir, W_OK | X_OK) == -1)
-		return x->work;
-	/* Landlock lets nobody read new files beside a hidden directory. */
-	len = strlen(user->pw_dir);
-	if (hidden != NULL && strncmp(hidden, user->pw_dir, len) == 0 &&
-	    hidden[len] == '/')
-		return x->work;
-	return user->pw_dir;
+	if (user == NULL)
+		return exec_env_put(env, "HOME", x->work);
+	if (exec_may_use_home(x, user->pw_dir))
+		return exec_env_put(env, "HOME", user->pw_dir);
+	(void)snprintf(mirror, sizeof(mirror), "%s/.home", x->work);
+	if (exec_mirror_home(user->pw_dir, mirror) == 0)
+		return exec_env_put(env, "HOME", mirror);
+	return exec_env_put(env, "HOME", x->work);
 }
 
 /* The program gets what it needs, not the environment of the service. */
@@ -190,7 +232,7 @@ exec_make_env(struct exec *x, struct exec_env *env)
 	    (unsigned long long)x->job.attempt);
 	if (inputs == NULL)
 		return PO_ENOMEM;
-	rc = exec_env_put(env, "HOME", exec_home(x));
+	rc = exec_put_home(x, env);
 	if (rc == 0 &&
 	    (rc = exec_env_put(env, "PATH", path != NULL ? path :
 	    EXEC_PATH)) == 0 &&

@@ -96,8 +96,13 @@ static void
 boss_exec(const struct boss *b, int fd)
 {
 	const char *path = getenv("PAYONCE_WORKER");
+	const char *flag = "-s", *value = b->secret;
 	int log = open(b->log, O_WRONLY | O_CREAT | O_APPEND, 0600);
 
+	if (b->role == ROLE_EXEC) {
+		flag = b->hidden != NULL ? "-x" : NULL;
+		value = b->hidden;
+	}
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
 	if (path == NULL)
 		path = "./payonce-worker";
@@ -108,7 +113,7 @@ boss_exec(const struct boss *b, int fd)
 	else if (dup2(fd, PROTO_FD) == -1)
 		_exit(91);
 	(void)execl(path, path, "-r", role_name(b->role), "-k", BOSS_KIND,
-	    "-e", "-d", b->role == ROLE_EXEC ? NULL : "-s", b->secret, NULL);
+	    "-e", "-d", flag, value, NULL);
 	_exit(92);
 }
 

@@ -35,6 +35,7 @@ struct boss {
 	uint64_t	 max_artifact;
 	uint64_t	 max_requests;
 	const char	*script;	/* exec: sh -c script */
+	const char	*hidden;	/* exec: secrets_dir, or NULL */
 	unsigned int	 beats;		/* seen so far */
 	unsigned int	 notes;		/* PROGRESS seen so far */
 	char		 note[256];	/* of the last one */

@@ -7,6 +7,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -126,6 +127,27 @@ START_TEST(test_ends)
 		expect_unsent(ends[_i].reason + 1);
 	else
 		expect_failed(ends[_i].reason, ends[_i].detail);
+}
+END_TEST
+
+START_TEST(test_home_with_the_secrets)
+{
+	const char *home = getpwuid(geteuid())->pw_dir;
+	char *hidden = mem_printf("%s/payonce-secrets", home);
+	char *script = mem_printf("set -e; h='%s'; test \"$HOME\" != \"$h\"; "
+	    "for f in \"$h\"/.[!.]* \"$h\"/*; do test ! -e \"$f\" || "
+	    "test \"$f\" -ef \"$HOME/${f##*/}\"; done; test -w \"$HOME\"", home);
+
+	boss_init(&boss, ROLE_EXEC);
+	boss.script = script;
+	boss.hidden = hidden;
+	boss.timeout_ms = 30000;
+	boss_start(&boss);
+	boss_setup(&boss, 0);
+	boss_assign(&boss, 5, ASSIGN_EXEC, "{}");
+	expect_done("{\"output\":null");
+	mem_free(script);
+	mem_free(hidden);
 }
 END_TEST
 
@@ -351,6 +373,7 @@ main(void)
 	tcase_add_checked_fixture(all, NULL, teardown);
 	tcase_add_test(tc, test_happy);
 	tcase_add_loop_test(tc, test_ends, 0, COUNT(ends));
+	tcase_add_test(tc, test_home_with_the_secrets);
 	tcase_add_test(tc, test_timeout);
 	tcase_add_test(tc, test_name_that_is_not_utf8);
 	tcase_add_test(tc, test_long_beats);
