@@ -144,6 +144,7 @@ struct upload {
 	char	*type;		/* "image/png" */
 	char	*data;
 	size_t	 len;
+	char	*link;		/* serves if the upload is refused; or NULL */
 };
 
 /* Where the bytes of an upload go in a second request. */

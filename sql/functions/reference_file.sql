@@ -136,6 +136,10 @@ BEGIN
 	IF v_origin = k.api_origin THEN
 		RETURN true;
 	END IF;
+	-- A signature takes the place of the key.
+	IF payonce.unsigned_url(p_file->>'url') IS NOT NULL THEN
+		RETURN true;
+	END IF;
 	RETURN NOT EXISTS (SELECT FROM payonce.kind o
 	    WHERE o.provider = p.provider AND o.api_origin = v_origin);
 END $$;

@@ -9,6 +9,7 @@ import pathlib
 import random
 import re
 import unittest
+import unittest.mock
 
 from harness import postgres, processes
 from harness import sandbox as v
@@ -52,6 +53,7 @@ class Vendor(Scripted):
     def __init__(self, name):
         super().__init__(None)
         self.api, self.cases = Api(name, self.url), {}
+        self.refuses_uploads = False
 
     def respond(self, request):
         if request.path.endswith(".png"):
@@ -67,6 +69,8 @@ class Vendor(Scripted):
 
     def upload(self, request):
         name = f"upload-{next(NUMBERS)}"
+        if self.refuses_uploads:
+            return 413, v.JSON, "{}"
         if request.path == "/files":
             UPLOADS[name] = list(form(request).values())[-1]
             return 201, v.JSON, {"id": name, "urls": {"get": name}}
@@ -189,12 +193,19 @@ class Files(TestCase):
     def test_a_link_at_the_api_goes_only_to_its_own_vendor(self):
         job = bought_at("openrouter", host=VENDORS["openrouter"])
         self.assertEqual([job.feed(to) for to in ("openrouter", "fal", "xai")], ["link", "upload", "data"])
+        job.link += "?X-Amz-Signature=00"
+        signed = "jsonb_set(result, '{artifacts,0,url}', to_jsonb(%s::text))"
+        db.execute(f"UPDATE payonce.generation_task SET result = {signed} WHERE id = %s", job.link, job.task)
+        self.assertEqual(job.feed("xai"), "link")
 
     def test_a_link_of_unknown_lifetime_stays_unless_it_can_be_uploaded(self):
         job = bought_at("xai").age("50 minutes")
         self.assertEqual(job.feed("fal"), "link")
         job.age("11 minutes")
         self.assertEqual([job.feed(to) for to in ("fal", "runway", "xai")], ["upload", "link", "link"])
+        with unittest.mock.patch.object(VENDORS["fal"], "refuses_uploads", True):
+            self.assertEqual(job.feed("fal"), "link")
+            self.assertIn("413", job.feed("fal", STILL | {"as": "upload"}))
         job.path.unlink()
         self.assertEqual(job.feed("fal"), "link")
         self.assertIn("no longer exists", job.feed("fal", STILL | {"as": "upload"}))

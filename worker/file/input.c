@@ -206,6 +206,8 @@ input_next_upload(const struct worker *w, struct job *j,
 		rc = jtext_dup_text(type, &ret->type);
 	else if (rc == 0 && (ret->type = mem_strdup(INPUT_TYPE)) == NULL)
 		rc = PO_ENOMEM;
+	if (rc == 0 && input_form_of(mark) == INPUT_LINK)
+		rc = jtext_dup_text(jtext_child(file, "url"), &ret->link);
 	if (rc == 0)
 		ret->name = strchr(path, '/') != NULL ?
 		    mem_strdup(strrchr(path, '/') + 1) :

@@ -21,6 +21,9 @@ static void	submit_on_upload(struct http_call *, void *);
 static void	submit_put(struct submit *, const struct upload_target *);
 static void	submit_on_put(struct http_call *, void *);
 static void	submit_uploaded(struct submit *);
+static void	submit_not_uploaded(struct submit *,
+		    const struct submit_verdict *);
+static void	submit_name_file(struct submit *, const char *address);
 static void	submit_on_quote(struct http_call *, void *);
 
 static int
@@ -78,7 +81,7 @@ submit_on_upload(struct http_call *c, void *arg)
 		(void)provider_read_upload(s->w->provider, &a, &v, &target);
 	mem_free(a.headers);
 	if (v.class != SUBMIT_ACCEPTED) {
-		submit_unprepared(s, &v, "upload_failed");
+		submit_not_uploaded(s, &v);
 	} else {
 		s->upload_address = v.request_id;
 		v.request_id = NULL;
@@ -126,20 +129,41 @@ submit_on_put(struct http_call *c, void *arg)
 		    provider_put_class(c->status) };
 
 	if (v.class != SUBMIT_ACCEPTED) {
-		submit_unprepared(s, &v, "upload_failed");
+		submit_not_uploaded(s, &v);
 		return;
 	}
 	http_call_done(c);
 	submit_uploaded(s);
 }
 
-/* The input names the file by its address, and there may be another one. */
 static void
 submit_uploaded(struct submit *s)
 {
-	int rc = input_put_address(&s->job, s->upload_mark, s->upload_address);
-
 	report_success(s->w, &s->job, "upload");
+	submit_name_file(s, s->upload_address);
+}
+
+/* A file that was uploaded only as a precaution still has its link. */
+static void
+submit_not_uploaded(struct submit *s, const struct submit_verdict *v)
+{
+	const bool is_refused = v->class == SUBMIT_REJECTED ||
+	    v->class == SUBMIT_ACCOUNT;
+
+	if (!is_refused || s->upload.link == NULL) {
+		submit_unprepared(s, v, "upload_failed");
+		return;
+	}
+	http_call_done(&s->call);
+	submit_name_file(s, s->upload.link);
+}
+
+/* The input names the file by its address, and there may be another one. */
+static void
+submit_name_file(struct submit *s, const char *address)
+{
+	int rc = input_put_address(&s->job, s->upload_mark, address);
+
 	submit_upload_done(s);
 	if (rc < 0)
 		submit_unbuilt(s, rc, NULL);
@@ -153,6 +177,7 @@ submit_upload_done(struct submit *s)
 	mem_free(s->upload.name);
 	mem_free(s->upload.type);
 	mem_free(s->upload.data);
+	mem_free(s->upload.link);
 	memset(&s->upload, 0, sizeof(s->upload));
 	mem_free(s->upload_mark);
 	s->upload_mark = NULL;
