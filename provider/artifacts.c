@@ -170,6 +170,10 @@ is_in_request(const struct task_context *task, const char *text)
 
 	if (task == NULL || task->input == NULL)
 		return false;
+	if (memmem(task->input, task->input_len, text, strlen(text)) != NULL)
+		return true;
+	if (memchr(task->input, '\\', task->input_len) == NULL)
+		return false;
 	buf_init(&clean, 6 * task->input_len + 1);
 	if (jtext_clean(task->input, task->input_len, &clean) != 0)
 		buf_reset(&clean);
