@@ -122,6 +122,17 @@ class Store(local_rig.Case):
         self.assertRegex(self.payonce("doctor"), r"\nwarn\w* +prefix ")
         self.assertEqual(self.store.objects[self.marker], OTHER)
 
+    def test_an_upgraded_installation_whose_results_are_purged(self):
+        self.buy()
+        self.db.execute("SELECT payonce.purge_content(ARRAY(SELECT id FROM payonce.generation_task))")
+        self.db.execute("DELETE FROM payonce.store_prefix")
+        query = "SELECT payonce.has_stored_at(%s)", f"{self.store.url}/{self._testMethodName}"
+        self.assertEqual(self.db.execute(*query), "f")
+        self.db.execute("BEGIN")
+        self.addCleanup(self.db.execute, "ROLLBACK")
+        self.db.execute("UPDATE payonce.migration SET applied_at = now()")
+        self.assertEqual(self.db.execute(*query), "t")
+
     def test_an_unreadable_marker_stops_nothing(self):
         for text, status in (OTHER, 403), (OTHER, 500), (b"<html>", None), (b"0" * 100000, None):
             self.use(f"unreadable{status}{len(text)}")
