@@ -10,6 +10,7 @@ import re
 import subprocess
 import tempfile
 import unittest
+import unittest.mock
 
 from harness import sandbox, testcase
 
@@ -115,6 +116,20 @@ class Render(testcase.TestCase):
         decoys = {"text": json.dumps(options) + '}"\\', "word": "seconds", "nested": [options], "input": options}
         self.hear(self.render({"input": decoys, "parents": [{"input": options}]}), [None, None, 300])
         self.assertEqual(self.render({"input": decoys | options}).seconds, {"video": 2})
+
+    def test_an_empty_or_unreadable_sound_track_is_left_out(self):
+        self.add("video/x-matroska", "a.mkv", "color=red:d=1", "sine=300:d=1", options="-af atrim=5:6")
+        self.add("video/quicktime", "b.mov", "color=green:d=1", "sine=300:d=1", options="-c:a pcm_s16le")
+        (self.dir / "b.mov").write_bytes((self.dir / "b.mov").read_bytes().replace(b"sowt", b"apac"))
+        self.add("video/mp4", "c.mp4", "color=blue:d=1", "sine=700:d=1")
+        self.hear(self.render(), [None, None, 700])
+
+    def test_a_filter_that_is_too_long_for_an_argument(self):
+        """The zeros make two pictures' filter as long as that of 700."""
+        for name in "a.png", "b.png":
+            self.add("image/png", name, "color=red", options="-frames:v 1")
+        with unittest.mock.patch.dict(os.environ, RENDER_SIZE="0" * 40000 + "64:36"):
+            self.assertEqual(self.render().seconds, {"video": 4})
 
     def test_a_playlist_is_no_video(self):
         self.add("text/plain", "other.mp4", "color=red:d=1")
