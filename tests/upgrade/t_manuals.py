@@ -17,7 +17,7 @@ import traceback
 import unittest
 
 from harness import postgres, testcase
-from manuals import effects, first_steps, media, own_keys, released, runs, service  # noqa: F401
+from manuals import effects, first_steps, media, own_keys, released, runs, service, studio  # noqa: F401
 from manuals.examples import EXAMPLES
 from manuals.machine import Machine
 from manuals.not_run import NOT_RUN

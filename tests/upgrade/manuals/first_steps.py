@@ -66,8 +66,10 @@ def own_api_tried(m, provider, tries, output):
     r"\Aclip \.\.\. 3/3",
     r"\Aclip \.\.\. 6/6",
     r"\AKIND \.\.\. BILLS",
+    r"\Apayonce enqueue clip .*a long one",
+    r"\Acost +about \$1\.10",
 )
-def own_api_served(m, provider, kinds, film, clips, change, speech, costs, before, after, bills):
+def own_api_served(m, provider, kinds, film, clips, change, speech, costs, before, after, bills, dry_run, price):
     """`setup` and the init script need a system of their own, as in tests/package.  Each sleep is an event here."""
     vendor = describe_acme(m, provider)
     for model, (source, name) in MEDIA.items():
@@ -102,4 +104,7 @@ def own_api_served(m, provider, kinds, film, clips, change, speech, costs, befor
     vendor.gate.set()
     has(m.sh(parked), "speech")
     tutorial.expect(bills, m.sh(costs))
+    # The provider file of 0.10 has no price by the second.
+    if "/seconds" in provider:
+        tutorial.expect(price, m.sh(dry_run))
     same(len(vendor.bill), 10)

@@ -17,6 +17,7 @@ RELEASES = (
     "acbd1b4a",
     "0b7dc01f",
     "2569e828",
+    "e2b87551",
 )
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MARKDOWN = re.compile(r"(?ms)^ *```[^\n]*\n(.*?)^ *```|(?<=\n\n)((?: {4}[^\n]*\n|\n(?= {4}))+)")

@@ -295,6 +295,11 @@ def seventh_tutorial(m, page):
     follow_tutorial(m, page)
 
 
+@example("e2b87551:doc/TUTORIAL.md")
+def eighth_tutorial(m, page):
+    follow_tutorial(m, page)
+
+
 def follow_tutorial(m, page):
     python = sdk_python()
     with tutorial.home.Home(binaries="/none") as site:

@@ -1,0 +1,59 @@
+"""Released examples of an application: the statements of APPLICATION.md, and the studio's own test."""
+
+import json
+import os
+import re
+import shlex
+import shutil
+import unittest
+import uuid
+
+from . import released
+from .examples import example, has, same
+
+STUDIO = "e2b87551:etc/examples/studio"
+JOB = {
+    "steps": {
+        "still": {"kind": "image", "input": {"prompt": "a fox"}},
+        "clip": {"kind": "clip", "input": {"prompt": "a fox"}},
+    }
+}
+
+
+def call(m, statement, *arguments):
+    listed = ", ".join(f"'{argument}'" for argument in arguments)
+    return m.psql(f"PREPARE released AS {statement}; EXECUTE released({listed})").strip()
+
+
+@example(r"\Aconst \{ rows: \[price\]", r"\Aexport async function cancel")
+def price_cancel_and_charge(m, *texts):
+    price, status, cancel, charge = re.findall(r'query\(["`](.*?)["`], \[', "".join(texts), re.DOTALL)
+    film, job = uuid.uuid4(), json.dumps(JOB)
+    m.start()
+    m.sh("payonce hold clip --note test")
+    m.psql(released.git("show", f"{STUDIO}/schema.sql"))
+    m.psql(f"""INSERT INTO customer VALUES ('ann');
+        INSERT INTO film VALUES ('{film}', 'ann', 'A fox', payonce.enqueue_job('{job}', customer => 'ann'))""")
+    [still] = (task for task in m.tasks() if task["step"] == "still")
+    m.task(still["id"])
+    has(call(m, price, json.dumps({"steps": {"still": JOB["steps"]["still"]}})), r"^[0-9.]+\|USD\|.")
+    same(call(m, price, job), "||step clip has no price")
+    same(call(m, status, film), "RUNNING")
+    call(m, cancel, "ann", film)
+    same(call(m, status, film), "CANCELED")
+    for _ in range(2):
+        call(m, charge, "ann")
+    same((m.psql("SELECT sum(amount)::float FROM charge").strip(), len(m.charges())), ("0.03", 1))
+
+
+@example(r"\Aprocess.env.DATABASE_URL = ")
+def test_of_the_studio(m, main_lines):
+    """The block quotes the test, which runs as a whole."""
+    if not shutil.which("esbuild"):
+        raise unittest.SkipTest("needs esbuild, see .ci/install")
+    for name in released.git("ls-tree", "--name-only", STUDIO).split():
+        m.write(name, released.git("show", f"{STUDIO}/{name}"))
+    test = (m.dir / "films.test.ts").read_text()
+    same([line for line in main_lines.splitlines() if line not in test], [])
+    path, modules = (shlex.quote(os.environ.get(name, "")) for name in ("PATH", "NODE_PATH"))
+    m.sh(f"PATH={m.build}:{path} NODE_PATH={modules} npm test")
