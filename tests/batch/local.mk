@@ -21,7 +21,7 @@ CI_TESTS += tests/batch/t_models.py
 CI_TESTS += tests/batch/t_media.py tests/batch/t_export.py
 FULL_TESTS += tests/batch/t_export_calc.sh
 CI_TESTS += tests/batch/t_takes.py
-FULL_TESTS += tests/batch/t_takes_upgrade.py
+FULL_TESTS += tests/batch/t_takes_upgrade.py tests/batch/t_contact_sheet.py
 CI_TESTS += tests/batch/t_stories.py
 FULL_TESTS += tests/batch/t_stories_upgrade.py
 
@@ -50,6 +50,7 @@ EXTRA_DIST += \
 	tests/batch/t_schemas.py \
 	tests/batch/t_stories.py \
 	tests/batch/t_stories_upgrade.py \
+	tests/batch/t_contact_sheet.py \
 	tests/batch/t_takes.py \
 	tests/batch/t_takes_upgrade.py \
 	tests/batch/t_text.py \

@@ -1,5 +1,6 @@
 # tests/deploy: see README.md
-CI_TESTS += tests/deploy/t_container.py tests/deploy/t_wrapper.py
+CI_TESTS += tests/deploy/t_wrapper.py
+FULL_TESTS += tests/deploy/t_container.py
 CI_TESTS += tests/deploy/t_client.py
 FULL_TESTS += tests/deploy/t_tutorial_wrapper.py
 EXTRA_PROGRAMS += tests/deploy/refused

@@ -1,6 +1,6 @@
 # tests/instance: the private instance of --real-money, and the bundle
-CI_TESTS += tests/instance/t_instance.py tests/instance/t_places.py \
-	tests/instance/t_proxy.py
+CI_TESTS += tests/instance/t_instance.py tests/instance/t_places.py
+FULL_TESTS += tests/instance/t_proxy.py
 FULL_TESTS += tests/instance/t_shared.py
 CI_TESTS += tests/instance/t_folders.py tests/instance/t_ownership.py
 FULL_TESTS += tests/instance/t_bundle.py tests/instance/t_kills.py
