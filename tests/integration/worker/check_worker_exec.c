@@ -136,7 +136,8 @@ START_TEST(test_home_with_the_secrets)
 	char *hidden = mem_printf("%s/payonce-secrets", home);
 	char *script = mem_printf("set -e; h='%s'; test \"$HOME\" != \"$h\"; "
 	    "for f in \"$h\"/.[!.]* \"$h\"/*; do test ! -e \"$f\" || "
-	    "test \"$f\" -ef \"$HOME/${f##*/}\"; done; test -w \"$HOME\"", home);
+	    "test \"$f\" -ef \"$HOME/${f##*/}\"; done; test -w \"$HOME\"",
+	    home);
 
 	boss_init(&boss, ROLE_EXEC);
 	boss.script = script;
