@@ -21,7 +21,9 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -205,19 +207,19 @@ files_allow_entries(int ruleset, const char *path,
 {
 	DIR *dir = opendir(path);
 	struct dirent *e = NULL;
-	char *inner = NULL;
+	char inner[PATH_MAX];
+	int len = 0;
 
 	if (dir == NULL)
 		return;		/* closed to us, so what is in it is, too */
 	while ((e = readdir(dir)) != NULL) {
 		if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0)
 			continue;
-		inner = mem_printf("%s/%s", path[1] != '\0' ? path : "",
-		    e->d_name);
-		if (inner == NULL)
-			fatalx("out of memory at startup");
-		files_allow_around(ruleset, inner, hidden);
-		mem_free(inner);
+		len = snprintf(inner, sizeof(inner), "%s/%s",
+		    path[1] != '\0' ? path : "", e->d_name);
+		/* A longer path cannot be resolved, and stays closed. */
+		if (len < (int)sizeof(inner))
+			files_allow_around(ruleset, inner, hidden);
 	}
 	(void)closedir(dir);	/* read-only */
 }
