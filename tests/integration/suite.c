@@ -52,6 +52,13 @@ suite_cli(const char *verb, const char *word)
 	return kept;
 }
 
+void
+suite_postpone_probes(void)
+{
+	(void)rig_sql(rig, "ALTER TABLE payonce.kind_hold ALTER "
+	    "probe_failed_at SET DEFAULT now() + interval '1 day'");
+}
+
 /* A script of tests/lib with its argument, before there is a rig. */
 static void
 run_before(void)

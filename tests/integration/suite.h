@@ -26,6 +26,12 @@ int	suite_run(int argc, char **argv, const char *name,
  */
 char	*suite_cli(const char *verb, const char *word);
 
+/*
+ * A hold is normally probed with a task after three seconds.  A test that
+ * counts the requests of a held kind first postpones that by a day.
+ */
+void	suite_postpone_probes(void);
+
 #define SUITE_COUNT(tests)	(sizeof(tests) / sizeof((tests)[0]))
 
 /* Kinds whose breaker does not trip over scripted trouble. */

@@ -215,6 +215,10 @@ class Refusals(TestCase):
         self.assertEqual(ended(again)["status"], OK)
 
     def test_bad_key_fails_one_task_and_holds_the_kind(self):
+        # Otherwise the good task would be sent as a probe after three seconds.
+        last_probe = "ALTER TABLE payonce.kind_hold ALTER probe_failed_at"
+        h.sql(f"{last_probe} SET DEFAULT now() + interval '1 day'")
+        self.addCleanup(h.sql, f"{last_probe} DROP DEFAULT")
         bad, good = self.refuse("locked", 401, "0")
         self.assert_failed_once(bad, 401)
         hold = "SELECT reason FROM payonce.kind_hold WHERE kind = 'locked'"

@@ -187,6 +187,7 @@ START_TEST(test_account)
 	};
 	size_t i, j;
 
+	suite_postpone_probes();
 	rig->kinds = KIND("k401") KIND("k402") KIND("k403");
 	hostile_start(&rawd, rows, 3, no, 3);
 	for (i = 0; i < 3; i++)
@@ -225,6 +226,7 @@ START_TEST(test_key_refused_at_the_poll)
 	};
 	int64_t first, second;
 
+	suite_postpone_probes();
 	rig->kinds = KIND("k");
 	hostile_start(&rawd, rows, 1, no, 1);
 	first = hostile_enqueue(&rows[0]);
@@ -251,6 +253,7 @@ START_TEST(test_outage)
 	rig->lenient_log = true;
 	rig->kinds = "kind image { provider = fal model = \"fal-ai/flux/dev\""
 	    " concurrency = 4 breaker = 3 }\n";
+	suite_postpone_probes();
 	(void)rig_sql(rig, "SELECT count(payonce.enqueue('image', '{}')) FROM "
 	    "generate_series(1, 1000)");
 	ck_assert_int_eq(rig_http(rig, "POST", "/_mock/outage/503", NULL),
@@ -291,6 +294,7 @@ START_TEST(test_unreadable_results)
 	    .kind = "sync", .head = RAW_OK("<html>we are moving</html>") };
 	int i;
 
+	suite_postpone_probes();
 	rig->kinds = "kind sync { provider = once model = \"m\" "
 	    "concurrency = 1 }\n";
 	hostile_start(&rawd, &row, 1, NULL, 0);

@@ -250,6 +250,7 @@ submit_money(const char *provider, const char *model,
 	for (i = 0; i < count; i++)
 		kinds = rig_printf("%skind k%zu { provider = %s model = \"%s\" "
 		    "concurrency = 1 }\n", kinds, i, provider, model);
+	suite_postpone_probes();
 	rig->kinds = kinds;
 	rig->lenient_log = true;
 	rig_start(rig);
