@@ -5,17 +5,73 @@
  * changes any of these (sql/functions/money/correction.sql).
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "provider/parts.h"
 #include "provider/price/pricing.h"
 
-/* FNV-1a, with a NUL after each text. */
+/* FNV-1a. */
+static void
+add_byte(uint64_t *hash, char byte)
+{
+	*hash = (*hash ^ (uint8_t)byte) * UINT64_C(0x100000001b3);
+}
+
+static void
+add_bytes(uint64_t *hash, struct slice text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		add_byte(hash, text.at[i]);
+}
+
 static void
 add_slice(uint64_t *hash, struct slice text)
 {
-	for (size_t i = 0; i <= text.len; i++)
-		*hash = (*hash ^ (i < text.len ? (uint8_t)text.at[i] : 0)) *
-		    UINT64_C(0x100000001b3);
+	add_bytes(hash, text);
+	add_byte(hash, '\0');
+}
+
+/* "/n|5|9" becomes "/n|5", and "/n|auto|9" becomes "/n". */
+static struct slice
+without_maximum(struct slice factor)
+{
+	struct slice		 rest = factor;
+	const struct slice	 name = slice_until(&rest, '|');
+	const struct slice	 fallback = slice_until(&rest, '|');
+
+	if (rest.len == 0)
+		return factor;
+	if (slice_is(fallback, "auto"))
+		return name;
+	return (struct slice){ factor.at, name.len + 1 + fallback.len };
+}
+
+/*
+ * A maximum length is not a price, so it is left out.  Every other byte counts,
+ * even in a comment, because the digests of earlier releases must still match.
+ */
+static void
+add_entry(uint64_t *hash, struct slice entry)
+{
+	struct slice	 piece = { entry.at, 0 };
+	bool		 is_comment = false;
+
+	for (size_t i = 0; i < entry.len; i++) {
+		const char	 c = entry.at[i];
+
+		if (!is_comment && strchr("*+# \t\r\n", c) == NULL) {
+			piece.len++;
+			continue;
+		}
+		add_bytes(hash, without_maximum(piece));
+		add_byte(hash, c);
+		piece = (struct slice){ entry.at + i + 1, 0 };
+		if (c == '#')
+			is_comment = true;
+		else if (c == '\n')
+			is_comment = false;
+	}
+	add_slice(hash, without_maximum(piece));
 }
 
 static void
@@ -39,7 +95,7 @@ tariff_digest(const struct provider *p, const struct task_context *task,
 	uint64_t		 hash = UINT64_C(0xcbf29ce484222325);
 
 	if (own == NULL)
-		add_slice(&hash, listed_entry(p, task->model, &currency));
+		add_entry(&hash, listed_entry(p, task->model, &currency));
 	for (size_t i = 0; own != NULL && i < own->count; i++)
 		add_slice(&hash, slice_of(own->parts[i].each));
 	for (size_t i = 0; i < p->cost.bounds.count; i++)

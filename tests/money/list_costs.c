@@ -58,7 +58,8 @@ print_mark(const struct provider *p, const char *model, const char *input)
 	if (provider_bound(p, &task, &b) != 0)
 		return 1;
 	const char *const members[][2] = { { "bound", b.amount },
-	    { "most", b.most }, { "guess", b.guess }, { "caveat", b.caveat } };
+	    { "most", b.most }, { "guess", b.guess }, { "caveat", b.caveat },
+	    { "tariff", b.tariff } };
 
 	(void)printf("{\"bound_in\":\"%s\"", b.currency);
 	for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++)

@@ -55,6 +55,15 @@ def prices(cost_section, cases):
     return [float(amount) for amount in ours]
 
 
+def tariff(line):
+    """The key under which the corrections of a model with this line are stored."""
+    head = v.CONF.read_text().split("\n\n")[0]
+    conf = file(
+        f"{head}\nprovider l {{ like = stability  base = '{v.VENDOR}'  cost {{ rates = 'model m\n{line}' }} }}\n"
+    )
+    return json.loads(workers(conf, ["l\tm\t{}\tmark"])[0])["tariff"]
+
+
 def request_for(line, duration):
     """An input that meets the conditions of a line."""
     members = {key: values.split(",")[0] for key, values in re.findall(r"/(\w+)=(\S+)", line)}
@@ -109,6 +118,18 @@ class Lengths(TestCase):
         ]
         amounts = prices("rates = 'model m\ncost=/n|5|999'", [("m", {"n": "-1" + value}) for value in values])
         self.assertEqual(set(amounts), {0, 999})
+
+    def test_a_maximum_keeps_the_tariff(self):
+        self.assertEqual(tariff("cost=2*/n|5 # 5|10|15"), "6ed6912fee6c66aa", "0.11.0 has stored this")
+        for old, new in (
+            ("cost=2*/n", "cost=2*/n|auto|9"),
+            ("bound=/n|5*/m|1+/k|2 # a\n/hd=* cost=/n|5", "bound=/n|5|9*/m|1+/k|2|7.5 # a\n/hd=* cost=/n|5|9"),
+        ):
+            self.assertEqual(tariff(old), tariff(new), new)
+
+    def test_a_new_price_is_a_new_tariff(self):
+        lines = "cost=2*/n|5|9", "cost=3*/n|5|9", "cost=2*/n|6|9", "cost=2*/n|5|9*2", "cost=2*/n|5|9+1"
+        self.assertEqual(len({tariff(line) for line in lines}), len(lines))
 
     def test_malformed_maxima_are_refused(self):
         head = v.CONF.read_text().split("\n\n")[0]
