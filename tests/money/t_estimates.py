@@ -298,15 +298,34 @@ class ChosenLengths(Case):
         self.assertEqual(self.shown(10)[0], 1.2)
 
     def test_a_discount_stays_when_the_list_gains_a_maximum(self):
-        """The upgrade to 0.12 changes these lines.  Three later bills replace the earlier ones."""
-        price("about=0.08*/seconds|15")
-        self.buy_chosen(10, 10, 10, 10, bill=0.64)
-        price("about=0.08*/seconds|auto|15")
-        db.execute("SELECT payonce.add_up_spend()")
-        for _ in range(3):
-            self.assertEqual(self.shown(5)[0], 0.32)
-            buy(10, 0.8, tariff="with a maximum")
-        self.assertEqual(self.shown(5), (0.4, "the price list"))
+        """During a rolling upgrade, an earlier host may store the former lines again."""
+        db.execute("SAVEPOINT unbilled")
+        for old, new in (
+            ("cost=0.08*/seconds", "cost=0.08*/seconds|auto|15"),
+            ("bound=0.08*/seconds|5*/n|1", "bound=0.08*/seconds|5|15*/n|1"),
+            ("about=0.08*/seconds|15\n/seconds=auto about=0.08*15", "about=0.08*/seconds|auto|15"),
+            ("about=0.08*/seconds|5\n/seconds=-1 /hd=* about=0.08*15", "about=0.08*/seconds|5|15"),
+        ):
+            db.execute("ROLLBACK TO unbilled")
+            price(old)
+            buy_three(0.064)
+            for rules in new, old, new:
+                price(rules, ["m", "9999", rules, -1, 0])
+                self.assertEqual(self.shown(10)[0], 0.64, rules)
+
+    def test_a_new_price_starts_afresh_despite_a_maximum(self):
+        db.execute("SAVEPOINT unbilled")
+        for old, new in (
+            ("about=0.08*/seconds|5|15", "about=0.2*/seconds|5|15"),
+            ("about=0.08*/seconds|5", "about=0.2*/seconds|5|15"),
+            ("about=0.1*/seconds|5*/n|1", "about=0.1*/seconds|5|15*/n|2"),
+            ("about=0.2*/seconds|5\n/size=auto about=1", "about=0.2*/seconds|5|15"),
+        ):
+            db.execute("ROLLBACK TO unbilled")
+            price(old)
+            buy_three(0.08)
+            price(new)
+            self.assertEqual(job(one=clip(10))["cost"], 2, (old, new))
 
     def test_an_earlier_host_may_store_its_own_list(self):
         """During a rolling upgrade, the host that has loaded its configuration last decides."""

@@ -48,9 +48,6 @@ END $$;
 -- is_loose}]}.  "listed" is the formula's amount, and is_loose means that a loose formula may
 -- explain the ratio.  NULL if the model is priced by tokens, the kind has an estimate, or there
 -- are fewer than three bills since the price last changed.
---
--- For an approximate formula, base_estimate() would then take the average of all bills,
--- whatever the length.  So a model with a maximum length keeps its earlier bills meanwhile.
 CREATE OR REPLACE FUNCTION payonce.formula_scale(p_kind text, p_model text) RETURNS jsonb
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
@@ -62,7 +59,6 @@ DECLARE
 	v_lines		text;
 	v_dated		text;
 	v_sample	bigint[];
-	v_keeps_earlier	boolean;
 BEGIN
 	IF k.provider IS NULL OR k.estimate IS NOT NULL THEN
 		RETURN NULL;
@@ -77,29 +73,26 @@ BEGIN
 	  FROM regexp_matches(v_lines, '(?:^| )from=(\S+)', 'g') m
 	 WHERE m[1] <= to_char(now() AT TIME ZONE 'UTC', 'YYYY-MM-DD');
 	v_sample := payonce.quote_sample(p_kind, v_model, NULL);
-	v_keeps_earlier := v_lines ~ '\|[^ *+|]+\|' AND v_lines !~ '(^| )(cost|bound)=';
 
 	RETURN (WITH bill AS (
 		SELECT payonce.full_price(t.cost_actual, t.id, t.kind, t.submit_started_at)
 		    / f.cost AS ratio, f.cost AS listed, f.is_firm, f.line, i.input,
 		    -- The tariff also covers the settings by which a bill is read.
-		    (t.tariff <> first_value(t.tariff) OVER (PARTITION BY t.cost_source
-			ORDER BY t.submit_started_at DESC)) IS NOT TRUE
-		    AND t.submit_started_at >= v_entry.changed_at AS is_current
+		    t.tariff <> first_value(t.tariff) OVER (PARTITION BY t.cost_source
+			ORDER BY t.submit_started_at DESC) AS is_outdated
 		  FROM payonce.generation_task t,
 		       -- The purge of a parent erases sent_input.
 		       coalesce(nullif(t.sent_input, '{}'), t.input) i(input),
 		       payonce.rules_estimate(v_entry.rules, i.input) f
 		 WHERE t.id = ANY (v_sample) AND t.provider = k.provider
 		   AND coalesce(t.currency, 'USD') = 'USD' AND t.cancel_requested_at IS NULL
-		   AND to_char(t.submit_started_at AT TIME ZONE 'UTC', 'YYYY-MM-DD') >= v_dated),
-	    fresh AS (SELECT count(b.ratio) AS bills FROM bill b WHERE b.is_current)
+		   AND t.submit_started_at >= v_entry.changed_at
+		   AND to_char(t.submit_started_at AT TIME ZONE 'UTC', 'YYYY-MM-DD') >= v_dated)
 	    SELECT jsonb_build_object('rules', v_entry.rules, 'bills', jsonb_agg(jsonb_build_object(
 		'ratio', b.ratio, 'listed', b.listed,
 		'traits', payonce.price_traits(b.line, b.input),
 		'is_loose', NOT b.is_firm OR (b.ratio < 1 AND b.line ~ '(^| )bound='))))
-	      FROM bill b, fresh c
-	     WHERE b.ratio IS NOT NULL AND (b.is_current OR (v_keeps_earlier AND c.bills < 3))
+	      FROM bill b WHERE b.ratio IS NOT NULL AND b.is_outdated IS NOT TRUE
 	    HAVING count(*) >= 3);
 END $$;
 

@@ -1,6 +1,54 @@
 -- list_price.sql - estimates from the price list.  Reservations and costs are
 -- computed by the workers, never here.
 
+-- The member for which these lines have a maximum, such as /duration, or NULL.
+CREATE OR REPLACE FUNCTION payonce.member_with_maximum(p_rules text[]) RETURNS text
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN substring(array_to_string(p_rules, ' '), '(/[^ =*+|]+)\|[^ *+|]+\|');
+END $$;
+
+-- What these lines say about a request that states its length in p_member.  That member's
+-- default and maximum are left out, and so are the lines for a length that the model chooses.
+CREATE OR REPLACE FUNCTION payonce.stated_length_rules(p_rules text[], p_member text)
+RETURNS text[] LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_quoted	text := regexp_replace(p_member, '[][(){}.?^$\\]', '\\\&', 'g');
+BEGIN
+	RETURN ARRAY(SELECT regexp_replace(r.line, format('([=*+]%s)\|[^ *+]+', v_quoted), '\1', 'g')
+	      FROM unnest(p_rules) WITH ORDINALITY r(line, n)
+	     WHERE r.line !~ format('(^| )%s=(auto|-1) ', v_quoted)
+	     ORDER BY r.n);
+END $$;
+
+-- Whether two versions of an entry have the same price.  Gaining a maximum does not change
+-- it.  Nor does losing it, which happens when a host of an earlier release stores its list.
+CREATE OR REPLACE FUNCTION payonce.is_same_price(p_old text[], p_new text[]) RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_old_member	text;
+	v_new_member	text;
+	v_member	text;
+BEGIN
+	IF p_old = p_new THEN
+		RETURN true;
+	END IF;
+	v_old_member := payonce.member_with_maximum(p_old);
+	v_new_member := payonce.member_with_maximum(p_new);
+	IF num_nonnulls(v_old_member, v_new_member) <> 1 THEN
+		RETURN false;
+	END IF;
+	v_member := coalesce(v_old_member, v_new_member);
+	RETURN payonce.stated_length_rules(p_old, v_member)
+	    = payonce.stated_length_rules(p_new, v_member);
+END $$;
+
 -- p_prices: {PROVIDER: [null, [model, date, rules, source, block], ...]},
 -- from price/estimates.c.
 -- An empty array leaves the provider to other hosts.  Needs lock_budgets().
@@ -40,14 +88,14 @@ BEGIN
 	SELECT n.*, coalesce((
 		-- A kind's model gets a copy of its entry, which is not a new price.
 		SELECT e.changed_at FROM payonce.list_entry(n.provider, n.model) e
-		 WHERE n.source < 0 AND e.rules = n.rules), clock_timestamp())
+		 WHERE n.source < 0 AND payonce.is_same_price(e.rules, n.rules)), clock_timestamp())
 	  FROM (SELECT * FROM listed
 		EXCEPT
 		SELECT l.provider, l.model, l.rules, l.source, l.place
 		  FROM payonce.list_price l) n
 	ON CONFLICT (provider, model, source) DO UPDATE
 	   SET rules = EXCLUDED.rules, place = EXCLUDED.place,
-	       changed_at = CASE WHEN o.rules = EXCLUDED.rules THEN o.changed_at
+	       changed_at = CASE WHEN payonce.is_same_price(o.rules, EXCLUDED.rules) THEN o.changed_at
 		ELSE clock_timestamp() END;
 END $$;
 
@@ -177,7 +225,7 @@ BEGIN
 	   AND (n = 1 OR substr(p_model, n - 1, 1) IN ('.', '/')));
 END $$;
 
--- The lines of a model's entry, last first, and when they last changed.
+-- The lines of a model's entry, last first, and when its price last changed.
 CREATE OR REPLACE FUNCTION payonce.list_entry(p_provider text, p_model text,
     OUT rules text[], OUT changed_at timestamptz)
 LANGUAGE plpgsql STABLE SECURITY DEFINER
