@@ -105,6 +105,71 @@ BEGIN
 	RETURN p_more @> jsonb_path_query_array(p_fewer, '$[*] ? (!exists(@."any"))');
 END $$;
 
+-- The median ratio and the number of the bills that have a request's traits and about its
+-- size.  Size matters because of minimum charges.
+CREATE OR REPLACE FUNCTION payonce.similar_ratio(p_bills jsonb, p_listed numeric, p_traits jsonb,
+    OUT ratio numeric, OUT bills bigint)
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_large_ratio	float8;
+BEGIN
+	-- Much larger requests show the ratio without a minimum charge.
+	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY greatest(b.ratio, 1)) INTO v_large_ratio
+	  FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric, traits jsonb)
+	 WHERE b.traits = p_traits AND b.listed > p_listed * 5;
+
+	WITH alike AS (
+		SELECT b.ratio, b.ratio * b.listed AS amount,
+		    b.listed < p_listed AND b.ratio > v_large_ratio AS is_minimum
+		  FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric, traits jsonb)
+		 WHERE b.traits = p_traits AND b.listed BETWEEN p_listed / 5 AND p_listed * 5),
+	-- A minimum charge does not grow with the request, so only its amount counts.
+	adjusted AS (
+		SELECT CASE WHEN a.is_minimum THEN greatest(v_large_ratio, a.amount / p_listed)
+		    ELSE a.ratio END AS ratio
+		  FROM alike a)
+	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY a.ratio), count(*) INTO ratio, bills
+	  FROM adjusted a;
+END $$;
+
+-- The median ratio and the number of the bills that say something about an unlike request.
+-- "unexplained" counts those above double or below half for which neither size nor an option
+-- can be the reason.
+CREATE OR REPLACE FUNCTION payonce.unlike_ratio(p_bills jsonb, p_listed numeric, p_traits jsonb,
+    p_is_firm boolean, OUT ratio numeric, OUT bills bigint, OUT unexplained bigint)
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_is_rate	boolean;
+BEGIN
+	-- Bills of different sizes with one ratio are neither a minimum charge nor a fee.
+	SELECT max(b.listed) >= 1.4 * min(b.listed) AND max(b.ratio) <= 1.05 * min(b.ratio)
+	  INTO v_is_rate FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric);
+
+	WITH usable AS (
+		SELECT b.* FROM jsonb_to_recordset(p_bills)
+		    b(ratio float8, listed numeric, traits jsonb, is_loose boolean)
+		 -- A loose bill changes a firm price only if it has all of this request's traits.
+		 WHERE (NOT p_is_firm OR NOT b.is_loose OR b.traits @> p_traits)
+		   -- A clip that was shorter than its maximum says nothing about the rate.
+		   AND NOT (b.ratio < 1 AND b.traits @> '[{"is_at_maximum": true}]')),
+	judged AS (
+		SELECT u.ratio,
+		    v_is_rate OR u.listed BETWEEN p_listed / 5 AND p_listed * 5 AS fits_size,
+		    -- A high bill may be due to an option that this request lacks, and a low
+		    -- one to the lack of an option that this request has.
+		    u.ratio > 2 AND payonce.has_options_of(p_traits, u.traits) AS is_high,
+		    u.ratio < 0.5 AND payonce.has_options_of(u.traits, p_traits) AS is_low
+		  FROM usable u)
+	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY j.ratio), count(*),
+	    count(*) FILTER (WHERE j.fits_size AND (j.is_high OR j.is_low))
+	  INTO ratio, bills, unexplained
+	  FROM judged j;
+END $$;
+
 -- The median ratio of the bills in formula_scale() that apply to a request, and their number.
 -- The other arguments describe the request.  The ratio is NULL if the formula stands.
 CREATE OR REPLACE FUNCTION payonce.scale_ratio(p_bills jsonb, p_listed numeric, p_traits jsonb,
@@ -113,46 +178,25 @@ LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	v_large_ratio	float8;
 	v_unexplained	bigint;
-	v_is_rate	boolean;
 BEGIN
-	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY greatest(b.ratio, 1)) INTO v_large_ratio
-	  FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric, traits jsonb)
-	 WHERE b.traits = p_traits AND b.listed > p_listed * 5;
-
-	-- Similar bills decide alone, however few.  Size matters because of minimum charges.
-	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY CASE
-		-- Larger requests show that this bill is a minimum, so only its amount counts.
-		WHEN b.listed < p_listed AND b.ratio > v_large_ratio
-		THEN greatest(v_large_ratio, b.ratio * b.listed / p_listed)
-		ELSE b.ratio END), count(*) INTO ratio, bills
-	  FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric, traits jsonb)
-	 WHERE b.traits = p_traits AND b.listed BETWEEN p_listed / 5 AND p_listed * 5;
+	-- 1. Similar bills decide alone, however few.
+	SELECT * INTO ratio, bills FROM payonce.similar_ratio(p_bills, p_listed, p_traits);
 	IF bills > 0 THEN
 		RETURN;
 	END IF;
 
-	-- Bills of different sizes with one ratio are neither a minimum charge nor a fee.
-	SELECT max(b.listed) >= 1.4 * min(b.listed) AND max(b.ratio) <= 1.05 * min(b.ratio)
-	  INTO v_is_rate FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric);
-
-	SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY b.ratio), count(*),
-	    -- Neither size nor an option explains why these are so high or low.
-	    count(*) FILTER (WHERE (v_is_rate OR b.listed BETWEEN p_listed / 5 AND p_listed * 5) AND CASE
-		WHEN b.ratio > 2 THEN payonce.has_options_of(p_traits, b.traits)
-		WHEN b.ratio < 0.5 THEN payonce.has_options_of(b.traits, p_traits) END)
-	  INTO ratio, bills, v_unexplained
-	  FROM jsonb_to_recordset(p_bills) b(ratio float8, listed numeric, traits jsonb,
-		is_loose boolean)
-	 -- A loose bill changes a firm price only if it has all of this request's traits.
-	 WHERE (NOT p_is_firm OR NOT b.is_loose OR b.traits @> p_traits)
-	   -- A clip that was shorter than its maximum says nothing about the rate.
-	   AND NOT (b.ratio < 1 AND b.traits @> '[{"is_at_maximum": true}]');
+	-- 2. Otherwise it takes three bills of unlike requests.
+	SELECT * INTO ratio, bills, v_unexplained
+	  FROM payonce.unlike_ratio(p_bills, p_listed, p_traits, p_is_firm);
 	IF bills < 3 THEN
 		ratio := NULL;
-	-- Unlike requests can show a discount or a surcharge, but not a greater difference.
-	ELSIF ratio NOT BETWEEN 0.5 AND 2 AND v_unexplained * 2 <= bills THEN
+		RETURN;
+	END IF;
+
+	-- 3. These can show a discount or a surcharge.  A greater difference counts only if most
+	-- of them have no other explanation.
+	IF ratio NOT BETWEEN 0.5 AND 2 AND v_unexplained * 2 <= bills THEN
 		ratio := NULL;
 	END IF;
 END $$;
