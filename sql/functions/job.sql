@@ -255,6 +255,8 @@ AS $$
 DECLARE
 	v_job	bigint;
 	v_ids	bigint[];
+	v_is_edit boolean;
+	v_rows	jsonb[];
 	v_warnings text[];
 	v_warning text;
 BEGIN
@@ -269,12 +271,15 @@ BEGIN
 		    HINT = 'nothing was enqueued; use a key that a restore of the '
 			'database cannot repeat, such as a UUID';
 	END IF;
-	IF EXISTS (SELECT FROM payonce.job j WHERE j.id = v_job AND j.tasks <> '{}') THEN
-		SELECT e.warnings INTO v_warnings FROM payonce.plan_edit(v_job, job->'steps') e;
+	v_is_edit := EXISTS (SELECT FROM payonce.job j WHERE j.id = v_job AND j.tasks <> '{}');
+	SELECT array_agg(s.task_id ORDER BY s.task_id),
+	    array_agg(to_jsonb(s) ORDER BY s.ordinality) FILTER (WHERE v_is_edit)
+	  INTO v_ids, v_rows
+	  FROM payonce.add_steps(v_job, job->'steps', CASE WHEN dedupe_key IS NOT NULL
+		THEN 'job ' || v_job END, customer, false) WITH ORDINALITY s;
+	IF v_is_edit THEN
+		SELECT e.warnings INTO v_warnings FROM payonce.review_edit(v_job, v_rows) e;
 	END IF;
-	v_ids := ARRAY(SELECT s.task_id FROM payonce.add_steps(v_job,
-	    job->'steps', CASE WHEN dedupe_key IS NOT NULL
-	    THEN 'job ' || v_job END, customer, false) s ORDER BY 1);
 	-- Until this commits, a standing decision would still see these steps as wanted.
 	PERFORM FROM payonce.generation_task t
 	  WHERE t.id = ANY (ARRAY(SELECT unnest(j.tasks) FROM payonce.job j WHERE j.id = v_job

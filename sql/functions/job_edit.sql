@@ -45,13 +45,15 @@ BEGIN
 	 ORDER BY a.name);
 END $$;
 
--- new_steps has the steps that this order would add and that can run.  Nothing is changed.
-CREATE OR REPLACE FUNCTION payonce.plan_edit(p_job bigint, p_steps json,
+-- p_rows has an order's rows of add_steps(), from a dry run or a real one.  new_steps has the
+-- steps that this order adds and that can run.  Nothing is changed.
+CREATE OR REPLACE FUNCTION payonce.review_edit(p_job bigint, p_rows jsonb[],
     OUT new_steps jsonb, OUT warnings text[])
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
+	v_row		jsonb;
 	s		record;
 	v_obstacles	jsonb := '{}'::jsonb;	-- step: why nothing can follow it
 	v_obstacle	text;
@@ -59,7 +61,9 @@ DECLARE
 	v_new		jsonb[];
 BEGIN
 	warnings := '{}';
-	FOR s IN SELECT * FROM payonce.add_steps(p_job, p_steps, 'job ' || p_job, NULL, true) LOOP
+	FOREACH v_row IN ARRAY p_rows LOOP
+		SELECT * INTO s FROM jsonb_to_record(v_row)
+		    r(task_id bigint, is_new boolean, step_name text, parents jsonb);
 		SELECT min(v_obstacles->>p.name) INTO v_obstacle
 		  FROM jsonb_array_elements_text(s.parents) p(name);
 		IF NOT s.is_new THEN
@@ -68,7 +72,7 @@ BEGIN
 			-- The advice names the first cause.
 			v_obstacle := coalesce(v_obstacle, payonce.obstacle(s.task_id));
 		ELSIF v_obstacle IS NULL THEN
-			v_new := v_new || to_jsonb(s);
+			v_new := v_new || v_row;
 			CONTINUE;
 		ELSE
 			warnings := warnings || format('step %s can never run, because %s',
@@ -91,12 +95,15 @@ AS $$
 DECLARE
 	v_job	bigint;
 	v_steps	jsonb := job->'steps';
+	v_rows	jsonb[];
 BEGIN
 	PERFORM payonce.check_job(job);
 	warnings := '{}';
 	SELECT j.id INTO v_job FROM payonce.job j WHERE j.dedupe_key = estimate_job.dedupe_key;
 	IF FOUND THEN
-		SELECT e.* INTO v_steps, warnings FROM payonce.plan_edit(v_job, v_steps::json) e;
+		v_rows := ARRAY(SELECT to_jsonb(s)
+		    FROM payonce.add_steps(v_job, v_steps::json, 'job ' || v_job, NULL, true) s);
+		SELECT e.* INTO v_steps, warnings FROM payonce.review_edit(v_job, v_rows) e;
 	END IF;
 	IF v_steps IS NULL THEN
 		cost := 0;
