@@ -25,6 +25,14 @@
 enum { URL_MAX = 16 << 10, PIECE = 4096, FILE_NAME_MAX = 2048 };
 enum { TEXT_MAX = 1 << 20 };
 
+/* The copy of a body in which files have their stand-ins. */
+struct rewrite {
+	struct buf	*body;
+	const char	*done;		/* the original is copied up to here */
+	const PGresult	*res;
+	int		 row;		/* the next one to read */
+};
+
 static bool
 is_url(struct jtext string)
 {
@@ -88,13 +96,13 @@ put_digest(struct buf *list, struct jtext string)
 	    buf_printf(list, "[\"%s\"]", is_valid ? digest : "");
 }
 
-/* As ticket_name_find().  A very long string is a file's bytes. */
-static size_t
-find_name(struct jtext string, const char **at)
+/* As ticket_name_each().  A very long string is a file's bytes. */
+static int
+each_name(struct jtext string, ticket_name_fn *visit, void *arg)
 {
 	if (string.len > TEXT_MAX || is_inline(string))
 		return 0;
-	return ticket_name_find(at, string.at + string.len - 1);
+	return ticket_name_each(string, visit, arg);
 }
 
 static int
@@ -104,20 +112,16 @@ put_separator(struct buf *list)
 }
 
 static int
-collect_names(struct buf *list, struct jtext string)
+collect_name(void *arg, const char *name, size_t len)
 {
-	const char	*at = string.at;
-	size_t		 len;
-	int		 rc = 0;
+	struct buf	*list = arg;
+	int		 rc = put_separator(list);
 
-	while (rc == 0 && (len = find_name(string, &at)) > 0) {
-		rc = put_separator(list);
-		if (rc == 0)
-			rc = buf_printf(list, "{\"name\":\"%.*s\"}", (int)len,
-			    at);
-		at += len;
-	}
-	return rc;
+	if (rc == 0)
+		rc = buf_puts(list, "{\"name\":");
+	if (rc == 0)
+		rc = ticket_name_put(list, name, len);
+	return rc == 0 ? buf_putc(list, '}') : rc;
 }
 
 int
@@ -144,7 +148,7 @@ content_collect(struct call *c)
 				rc = put_digest(&list, string);
 		}
 		if (rc == 0)
-			rc = collect_names(&list, string);
+			rc = each_name(string, collect_name, &list);
 	}
 	if (rc == 0 && buf_left(&list) > 0 && (rc = buf_putc(&list, ']')) == 0)
 		c->preloaded.urls = buf_steal(&list, NULL);
@@ -160,30 +164,19 @@ content_begin(struct call *c, void (*then)(struct call *))
 	call_move(c, CALL_ADMIT);
 }
 
-/*
- * Reads the rows of the names inside a string, and copies the body from *done
- * to the end of the last one that it replaces.
- */
 static int
-replace_names(struct buf *body, struct jtext string, const PGresult *res,
-    int *row, const char **done)
+replace_name(void *arg, const char *name, size_t len)
 {
-	const char	*at = string.at;
-	size_t		 len;
-	int		 rc = 0;
+	struct rewrite	*r = arg;
+	const char	*quoted = db_text(r->res, r->row++, "stand_in");
+	int		 rc;
 
-	while (rc == 0 && (len = find_name(string, &at)) > 0) {
-		const char	*quoted = db_text(res, (*row)++, "stand_in");
-
-		/* The whole string may have been replaced already. */
-		if (quoted != NULL && at >= *done) {
-			rc = buf_printf(body, "%.*s%.*s", (int)(at - *done),
-			    *done, (int)strlen(quoted) - 2, quoted + 1);
-			*done = at + len;
-		}
-		at += len;
-	}
-	return rc;
+	/* The whole string, or a longer name, may have been replaced. */
+	if (quoted == NULL || name < r->done)
+		return 0;
+	rc = buf_put(r->body, r->done, (size_t)(name - r->done));
+	r->done = name + len;
+	return rc == 0 ? ticket_name_respell(r->body, quoted, name, len) : rc;
 }
 
 /*
@@ -194,34 +187,35 @@ static int
 identify(struct call *c, const PGresult *res, bool is_fallback)
 {
 	const struct buf	 sent = c->order.body;
-	const char		*at = buf_text(&sent), *done = at, *name;
+	const char		*at = buf_text(&sent), *name;
 	struct buf		*body = &c->order.body;
+	struct rewrite		 r = { .body = body, .done = at, .res = res };
 	struct jtext		 string;
 	const bool		 with_tickets = has_tickets(c);
 	bool			 is_link, is_changed = false;
-	int			 row = 0, rc = 0;
+	int			 rc = 0;
 
 	buf_init(body, sent.max);
 	while (rc == 0 && jtext_next_string(&at, &string)) {
 		is_link = may_name_file(string, with_tickets);
 		name = NULL;
 		if (is_link && !is_fallback)
-			result_urls_inline(c, string, res, row);
+			result_urls_inline(c, string, res, r.row);
 		if (is_link || is_inline(string))
-			name = db_text(res, row++,
+			name = db_text(res, r.row++,
 			    is_link ? "stand_in" : "address");
 		if (name != NULL && (is_link || is_fallback)) {
-			rc = buf_printf(body, "%.*s%s", (int)(string.at - done),
-			    done, name);
+			rc = buf_printf(body, "%.*s%s",
+			    (int)(string.at - r.done), r.done, name);
 			is_changed |= !is_link;
-			done = at;
+			r.done = at;
 		}
 		if (rc == 0)
-			rc = replace_names(body, string, res, &row, &done);
+			rc = each_name(string, replace_name, &r);
 	}
 	if (!is_fallback)
-		is_changed = done != buf_text(&sent);
-	if (rc == 0 && is_changed && (rc = buf_puts(body, done)) == 0)
+		is_changed = r.done != buf_text(&sent);
+	if (rc == 0 && is_changed && (rc = buf_puts(body, r.done)) == 0)
 		rc = is_fallback ? identity_add_fallback(c) :
 		    identity_compute(c);
 	buf_done(body);

@@ -8,6 +8,7 @@
 #ifndef PAYONCE_GATEWAY_RUN_TICKET_H
 #define PAYONCE_GATEWAY_RUN_TICKET_H
 
+#include "common/jtext.h"
 #include "gateway/gateway.h"
 
 struct ticket {
@@ -32,11 +33,18 @@ void	ticket_pretend(struct call *, const PGresult *, const char *body);
 
 /* ticket_name.c */
 
+typedef int ticket_name_fn(void *arg, const char *name, size_t len);
+
 /*
- * Moves *at to the next possible name of a file, in a JSON string whose closing
- * quote is at end.  Returns the name's length, or 0.
+ * Visits each possible name of a file in a JSON string, until a visit fails.
+ * Names may overlap: they come from left to right, and the longer one first.
  */
-size_t	ticket_name_find(const char **at, const char *end);
+int	ticket_name_each(struct jtext string, ticket_name_fn *, void *arg);
+/* Appends such a name as a JSON string, however deeply it was nested. */
+int	ticket_name_put(struct buf *, const char *name, size_t len);
+/* Appends the inside of a JSON string, nested as deeply as that name. */
+int	ticket_name_respell(struct buf *, const char *quoted, const char *name,
+	    size_t len);
 
 /* ticket_response.c */
 

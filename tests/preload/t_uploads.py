@@ -91,6 +91,11 @@ class Compared(Case):
         for photo, billed in ("ann", 4), ("ann", 0), ("bob", 4):
             self.edits(photo, "runway leonardo", billed=billed, TELL=TEXT)
 
+    def test_a_name_in_escaped_json_inside_a_text(self):
+        text = "tag-text \u201cNAME\u201d\nNAME, not oss://a/\udcff.png"
+        for photo, billed in ("ann", 6), ("ann", 0), ("bob", 6):
+            self.edits(photo, "runway leonardo dashscope", billed=billed, TELL=text, AS_PHP=1)
+
     def test_a_kill_after_the_charge(self):
         rig.kill_at_charge("tag-kim-runway", self.name, PYTHON, "uploads.py", "kim", "runway", more=PRICES)
         self.assertEqual(subjects(self.edits("kim", "runway", billed=0)), ["kim-runway"])

@@ -2,6 +2,7 @@
 
 Uploads a photo in each of these ways, buys an edit of it, and prints the result.
 With TELL, it first sends that text to a chat model, with the upload's name in place of NAME.
+With AS_PHP, the text is encoded as by json_encode().
 """
 
 import json
@@ -91,6 +92,9 @@ if __name__ == "__main__":
     for way in sys.argv[2:]:
         seller, name = globals()[way](f"<{sys.argv[1]}-{way}>".encode())
         if text := os.environ.get("TELL"):
-            message = {"role": "user", "content": text.replace("NAME", name)}
+            text = text.replace("NAME", name)
+            if os.environ.get("AS_PHP"):
+                text = json.dumps(text).replace("/", r"\/")
+            message = {"role": "user", "content": text}
             call(OPENAI, "/chat/completions", json={"model": "gpt-4o-mini", "max_tokens": 9, "messages": [message]})
         print(call(seller, "/edits", json={"image": name}).json()["result"])

@@ -35,6 +35,7 @@ unit_programs = \
 	tests/unit/common/check_url \
 	tests/unit/common/check_vendors \
 	tests/unit/gateway/check_caller \
+	tests/unit/gateway/check_ticket_name \
 	tests/unit/proto/check_chan \
 	tests/unit/proto/check_messages \
 	tests/unit/proto/check_permission \
