@@ -146,10 +146,8 @@ class Shop(TestCase):
         first, second = (task["id"] for task in shop("tasks", job).values())
         # This host has the former URL, and would delete the objects.
         host.kill()
-        self.addCleanup(host.start)
-        moved = site.workstation
-        moved.write_secret("store", "root:password")
-        moved.conf.write_text(moved.conf.read_text().replace(f"{STORE}/a", f"{STORE}/b"))
+        self.addCleanup(start_host, host)
+        moved = self.move_store(f"{STORE}/b")
         for task in first, first:
             status, told = moved.payonce("purge", "--task", task, "--store", check=False)
             self.assertEqual(status, 1)
@@ -163,6 +161,36 @@ class Shop(TestCase):
         for _ in range(2):
             site.db.text(re.search(r"(?s)SELECT.*'\{\}'", told)[0])
             moved.payonce("purge", "--task", second, "--store")
+
+    def test_purge_cannot_tell_a_new_address_from_a_copy(self):
+        job = buy("ed", "renamed", shop("upload", "ed", PNG + b"RENAMED", "image/png"), "a park")
+        copied, renamed = (task["id"] for task in shop("tasks", job).values())
+        host.kill()
+        self.addCleanup(start_host, host)
+
+        name = f"{copied}.1/0.png"
+        bucket(f"c/{name}", "-X", "PUT", "-H", f"x-amz-copy-source: /files/a/{name}").check_returncode()
+        moved = self.move_store(f"{STORE}/c")
+        self.assertEqual(moved.payonce("purge", "--task", copied, "--store", check=False)[0], 1)
+        self.assertEqual([key for key in objects() if key.endswith(f"/{name}")], [f"a/{name}"])
+        for _ in range(2):
+            host.payonce("purge", "--task", copied, "--store")
+            self.assertNotIn(f"a/{name}", objects())
+
+        self.assertIn(f"a/{renamed}.1/", str(objects()))
+        moved = self.move_store(f"{STORE}/a".replace("127.0.0.1", "localhost"))
+        status, told = moved.payonce("purge", "--task", renamed, "--store", check=False)
+        self.assertEqual(status, 1)
+        self.assertNotIn(f"a/{renamed}.1/", str(objects()))
+        for _ in range(2):
+            site.db.text(re.search(r"(?s)SELECT.*'\{\}'", told)[0])
+            moved.payonce("purge", "--task", renamed, "--store")
+
+    def move_store(self, url):
+        moved = site.workstation
+        moved.write_secret("store", "root:password")
+        moved.conf.write_text(re.sub(r"http://[\w.:]+/files/\w", url, moved.conf.read_text()))
+        return moved
 
     def test_purge_of_a_customer_with_only_an_upload(self):
         shop("upload", "di", b"NEVER-ORDERED", "image/png")
@@ -181,6 +209,11 @@ def start_store():
     )
 
 
+def start_host(service):
+    service.start()
+    wait(lambda: subprocess.call(["curl", "-sf", f"http://127.0.0.1:{service.port}/readyz"]) == 0, "the gateway")
+
+
 def start_service():
     site.settings = site.settings.replace(site.store.url, f"{STORE}/a")
     site.settings = re.sub("client shop .*", "", site.settings)
@@ -193,8 +226,7 @@ def start_service():
     service.configure(vendor.settings() + blocks("conf").replace("https://shop.example", hooks.url))
     service.dir.chmod(0o700)
     wait(lambda: bucket("", "-X", "PUT").returncode == 0, "MinIO")
-    service.start()
-    wait(lambda: subprocess.call(["curl", "-sf", f"http://127.0.0.1:{service.port}/readyz"]) == 0, "the gateway")
+    start_host(service)
     return service
 
 
