@@ -263,6 +263,12 @@ provider_file_form(const struct provider *p)
 }
 
 bool
+provider_has_keyless_links(const struct provider *p)
+{
+	return !p->result_rules.is_keyed;
+}
+
+bool
 provider_sends_own(const struct provider *p)
 {
 	return submit_uses(p, PLACE_OWN) || submit_uses(p, PLACE_IDEM);

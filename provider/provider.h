@@ -100,6 +100,8 @@ bool		 provider_has_upload(const struct provider *);
 size_t		 provider_upload_max(const struct provider *);
 size_t		 provider_upload_above(const struct provider *);
 const char	*provider_file_form(const struct provider *);
+/* whether its files are downloaded without the key */
+bool		 provider_has_keyless_links(const struct provider *);
 /* whether a submit tells our own id, which is the idempotency key as well */
 bool		 provider_sends_own(const struct provider *);
 /* seconds for which a resend with the same key is safe; 0: no such key */

@@ -569,6 +569,7 @@ CREATE TABLE kind (
 	upload_above bigint,
 	api_origin text,
 	former_find_lag_s integer,
+	has_keyless_links boolean,
 	PRIMARY KEY (kind)
 );
 

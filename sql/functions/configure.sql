@@ -114,6 +114,7 @@ BEGIN
 	       file_form = p_conf->'kinds'->k.kind->>'file_form',
 	       upload_above = nullif((p_conf->'kinds'->k.kind->'upload_above')::bigint, 0),
 	       api_origin = payonce.url_origin(p_conf->'kinds'->k.kind->>'origin'),
+	       has_keyless_links = p_conf->'kinds'->k.kind ? 'has_keyless_links',
 	       has_guessed_bound = p_conf->'kinds'->k.kind ? 'has_guessed_bound',
 	       resend_is_expected = p_conf->'kinds'->k.kind ? 'resend_is_expected',
 	       resend_is_shared = p_conf->'kinds'->k.kind ? 'resend_is_shared'

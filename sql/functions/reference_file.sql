@@ -124,6 +124,7 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER
 AS $$
 DECLARE
 	v_origin	text := payonce.url_origin(p_file->>'url');
+	v_needs_key	boolean;
 BEGIN
 	IF p_file->>'url' IS NULL OR payonce.links_expired(p) THEN
 		RETURN false;
@@ -132,7 +133,7 @@ BEGIN
 	IF p_file->>'path' IS NULL OR k.file_form = 'url' THEN
 		RETURN true;
 	END IF;
-	-- A link at an API's own host may need its key, so only the same vendor gets it.
+	-- A link at an API's own host may need its key, which the same vendor has.
 	IF v_origin = k.api_origin THEN
 		RETURN true;
 	END IF;
@@ -140,8 +141,20 @@ BEGIN
 	IF payonce.unsigned_url(p_file->>'url') IS NOT NULL THEN
 		RETURN true;
 	END IF;
-	RETURN NOT EXISTS (SELECT FROM payonce.kind o
-	    WHERE o.provider = p.provider AND o.api_origin = v_origin);
+	SELECT bool_or(o.has_keyless_links IS NOT TRUE) INTO v_needs_key
+	  FROM payonce.kind o WHERE o.provider = p.provider AND o.api_origin = v_origin;
+	IF v_needs_key IS NULL THEN
+		RETURN true;	-- The link is not at the API's host.
+	ELSIF v_needs_key THEN
+		RETURN false;
+	END IF;
+	-- An API without TLS is the user's own server, which a vendor cannot reach.
+	IF v_origin LIKE 'http:%' AND coalesce(k.api_origin, '') NOT LIKE 'http:%' THEN
+		RETURN false;
+	END IF;
+	-- The server may still be private, so an upload is safer.  But a vendor without
+	-- uploads may refuse an inline file.
+	RETURN k.has_upload IS NOT TRUE;
 END $$;
 
 -- The form in which a paid step gets a file "as": "url".  With the form "link", the

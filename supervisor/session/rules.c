@@ -238,6 +238,8 @@ put_file_rules(struct buf *out, const struct provider *p)
 		err = text_put_json(out, base, url_origin_len(base));
 	if (err == 0 && form != NULL)
 		err = buf_printf(out, ",\"file_form\":\"%s\"", form);
+	if (err == 0 && provider_has_keyless_links(p))
+		err = buf_puts(out, ",\"has_keyless_links\":true");
 	return err;
 }
 

@@ -198,6 +198,10 @@ class Files(TestCase):
         db.execute(f"UPDATE payonce.generation_task SET result = {signed} WHERE id = %s", job.link, job.task)
         self.assertEqual(job.feed("xai"), "link")
 
+    def test_a_link_at_the_api_that_needs_no_key_goes_to_vendors_without_uploads(self):
+        job = bought_at("together", host=VENDORS["together"])
+        self.assertEqual([job.feed(to) for to in ("fal", "xai", "dashscope")], ["upload", "link", "link"])
+
     def test_a_link_of_unknown_lifetime_stays_unless_it_can_be_uploaded(self):
         job = bought_at("xai").age("50 minutes")
         self.assertEqual(job.feed("fal"), "link")

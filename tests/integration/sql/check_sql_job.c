@@ -335,6 +335,7 @@ END_TEST
 	"UPDATE payonce.generation_task SET provider = 'fal',"		\
 	" submit_started_at = now(), own_id = 'a' WHERE id = 1;"	\
 	"UPDATE payonce.kind SET api_origin = 'http://x';"
+#define KEYLESS	"UPDATE payonce.kind SET has_keyless_links = true;"
 
 /* h1 has the file, and h2 claims first. */
 static const struct {
@@ -350,6 +351,12 @@ static const struct {
 	{ AGE VERSION_IS("0.11.0"), "h2 http://x/0" },
 	{ AGE CLIP_HAS("has_upload = false"), "h2 http://x/0" },
 	{ AT_API, "h2 http://x/0" },
+	{ AT_API KEYLESS CLIP_HAS("api_origin = 'http://y',"
+	    " has_upload = false"), "h2 http://x/0" },
+	{ AT_API KEYLESS CLIP_HAS("api_origin = 'https://y',"
+	    " has_upload = false"), "h1 payonce-file:/a/0.png" },
+	{ AT_API KEYLESS CLIP_HAS("api_origin = 'http://y'"),
+	    "h1 payonce-upload:/a/0.png" },
 	{ AT_API CLIP_HAS("api_origin = 'http://y'"),
 	    "h1 payonce-upload:/a/0.png" },
 	{ AT_API CLIP_HAS("api_origin = 'http://y', file_form = 'url'"),
