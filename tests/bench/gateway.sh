@@ -1,6 +1,6 @@
 #!/bin/sh
 # gateway.sh [tls [GROUPS]] - the gateway beside direct calls and Portkey's.
-# PREVIOUS names a build folder of 2569e828, made with the same flags as this one,
+# PREVIOUS names a build folder of e2b87551, made with the same flags as this one,
 # to measure beside them.  Without it, an unoptimized one is built.
 # Run it in a build folder.  Needs Node.js 20 and npm.
 set -u
@@ -18,7 +18,7 @@ openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
 	-keyout "$top/key.pem" -out "$top/cert.pem" 2>/dev/null
 cat "$top/key.pem" "$top/cert.pem" >"$top/vendor.pem"
 cat /etc/ssl/certs/ca-certificates.crt "$top/cert.pem" >"$top/bundle.pem"
-PREVIOUS=${PREVIOUS:-$("$srcdir/tests/upgrade/build-release" 2569e828)} || exit
+PREVIOUS=${PREVIOUS:-$("$srcdir/tests/upgrade/build-release" e2b87551)} || exit
 bin=$PREVIOUS/payonce dir=$top/previous
 up
 previous_pid=$pid
