@@ -488,6 +488,11 @@ value_fits(const struct match *m, struct scope *scope, const struct view *row,
 	struct jtext asked = { 0 }, found = { 0 };
 	bool is_header = false;
 
+	if (find_input_is_lost(scope->input) &&
+	    template_uses(&m->value, PLACE_INPUT)) {
+		*ret = FIT_EXCEPT_FILES;
+		return 0;
+	}
 	if (!template_typed(&m->value, scope, &asked))
 		return text_fits(m, scope, row, ret);
 	if (asked.at == NULL && m->value.parts[0].is_optional) {

@@ -92,6 +92,12 @@ cannot_be_compared(struct jtext copy, struct jtext own)
 	return is_data_uri(own) && is_shortened(copy, own);
 }
 
+bool
+find_input_is_lost(struct jtext input)
+{
+	return jtext_type(input) == JTEXT_STRING && is_inserted(input);
+}
+
 enum find_fit
 find_input_compare(struct jtext copy, struct jtext input)
 {

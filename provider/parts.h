@@ -498,6 +498,8 @@ bool	find_uses(const struct provider *, enum place);
 enum find_fit { FIT_NONE, FIT_EXCEPT_FILES, FIT_EXACT };
 
 enum find_fit	find_input_compare(struct jtext copy, struct jtext input);
+/* Whether the database has lost the whole input; see payonce.search_input(). */
+bool		find_input_is_lost(struct jtext input);
 
 /* ---- submit.c ----------------------------------------------------------- */
 

@@ -73,6 +73,7 @@
 	"payonce.silent_sender(t.id, t.attempt) IS NOT NULL OR EXISTS "	\
 	"(SELECT FROM payonce.callback hc WHERE hc.task_id = t.id AND "	\
 	"hc.attempt = t.attempt) AS may_arrive, "			\
+	"payonce.allows_lookup(t), "					\
 	"to_json(payonce.candidates(t.id)) AS candidates"
 
 /* An SQL sort key: what needs attention first, what has succeeded last. */

@@ -120,7 +120,7 @@ GRANT EXECUTE ON FUNCTION payonce.request_rechecks, payonce.request_job_rechecks
 GRANT EXECUTE ON FUNCTION payonce.is_rechecking, payonce.task_cause, payonce.has_free_step,
     payonce.causes_of, payonce.deciding_tasks, payonce.parked_plan, payonce.unwanted,
     payonce.job_status, payonce.combined_status, payonce.open_tasks, payonce.sent_at,
-    payonce.candidates
+    payonce.candidates, payonce.allows_lookup, payonce.search_input
     TO payonce_app, payonce_supervisor, payonce_operator, payonce_reader;
 GRANT EXECUTE ON FUNCTION payonce.batch_half_price, payonce.batch_repriced
     TO payonce_app, payonce_operator;

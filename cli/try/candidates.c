@@ -20,7 +20,7 @@ enum { HITS_MAX = 100, LIST_MAX = 1 << 20 };
 
 static const char	task_sql[] =
     "SELECT id, status, provider, model, own_id, attempt, remote_request_id, "
-    "coalesce(sent_input, input)::text AS input, "
+    "payonce.search_input(t)::text AS input, "
     "(extract(epoch FROM sent_at) * 1000000)::bigint AS marked_us, "
     "to_char(sent_at, 'YYYY-MM-DD HH24:MI:SS TZ') AS marked_text "
     "FROM payonce.generation_task t, payonce.sent_at(t) WHERE id = $1::bigint";
@@ -125,8 +125,8 @@ tell(const struct cli *cli, const PGresult *task, const PGresult *res,
 		(void)table_print(t, cli, stdout);
 	table_free(&t);
 	if (!is_exact)
-		(void)puts("Their files could not be compared with the "
-		    "task's.");
+		(void)puts("Their files, or input that the database has lost, "
+		    "could not be compared.");
 	for (i = 0; i < n; i++)
 		if (db_text(res, i, "task") == NULL &&
 		    db_text(res, i, "request_id") != NULL)

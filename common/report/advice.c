@@ -37,7 +37,7 @@ const struct search_miss	 search_misses[] = {
 	    "matches" },
 	{ "shared", "whose match may be another task's", "a requeue may pay "
 	    "twice; `payonce parked --candidates ID` shows the match" },
-	{ "candidate", "with a similar request whose files cannot be compared",
+	{ "candidate", "with a similar request whose input cannot be compared",
 	    "a requeue may pay twice; `payonce show ID` has the next steps" },
 	{ "failed", "because the search failed", "try again, or adopt needs "
 	    "the request_id that the provider shows" },
@@ -171,8 +171,9 @@ advice_print_candidates(const struct cli *cli, FILE *out, const char *indent,
 
 	if (ids == NULL)
 		return;
-	sayf(&a, "payonce cannot compare this task's files with the "
-	    "provider's copies. Compare them in the provider's dashboard.");
+	sayf(&a, "payonce cannot compare a task's files, or input that the "
+	    "database has lost, with the provider's copies. Compare them in "
+	    "the provider's dashboard.");
 	while (jtext_next_string(&ids, &id)) {
 		char	*text = NULL;
 

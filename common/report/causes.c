@@ -196,7 +196,7 @@ static bool
 is_listed(const struct provider *p, const PGresult *res, int row)
 {
 	return p != NULL &&
-	    forward_is_listed(p, db_text(res, row, "lookup_until") != NULL);
+	    forward_is_listed(p, db_bool(res, row, "allows_lookup"));
 }
 
 /* Which steps a task without a request id or a result cannot take. */

@@ -65,7 +65,8 @@ const struct cause	*cause_find(const char *name);
 bool	cause_is_lagging(const char *name);
 /*
  * The steps that can work for a row with cause, provider, request_id, poll_url,
- * has_result and lookup_until.  Without a configuration, the row alone decides.
+ * has_result and allows_lookup.
+ * Without a configuration, the row alone decides.
  */
 unsigned int	 cause_steps(const struct conf *, const PGresult *, int row);
 /* The id of ours that the provider was given for that row, or NULL. */

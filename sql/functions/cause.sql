@@ -49,7 +49,8 @@ BEGIN
 	    WHEN t.result IS NOT NULL AND t.reason <> 'not_json' THEN 'download'
 	    WHEN t.remote_request_id IS NOT NULL THEN 'poll'
 	    WHEN num_nulls(t.own_id, t.lookup_until) = 0 THEN 'lookup'
-	    WHEN now() < v_listed_at AND NOT v_has_find THEN 'lagging_search'
+	    WHEN now() < v_listed_at AND (NOT v_has_find OR payonce.allows_lookup(t))
+	    THEN 'lagging_search'
 	    ELSE 'lost' END;
 END $$;
 

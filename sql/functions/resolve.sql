@@ -199,7 +199,9 @@ BEGIN
 		payonce.files_sent(t.step, t.input)),
 	       decided_by = NULL, is_id_unconfirmed = NULL,
 	       cancel_requested_at = NULL, updated_at = p_now
-	 WHERE t.id = v.id;
+	 WHERE t.id = v.id
+	-- task_requeue_guard() fails a task that has lost its input.
+	RETURNING t.status INTO v_to;
 	RETURN v_to;
 END $$;
 

@@ -21,7 +21,7 @@ FROM (
             marked_at, id) AS part
     FROM (
         SELECT t.id, t.kind, t.provider, t.model, t.reason, t.detail,
-            m.marked_at, t.lookup_until, t.send_until,
+            m.marked_at, payonce.allows_lookup(t), t.send_until,
             @REPLY_TIME@ AS replied,
             to_char(m.marked_at AT TIME ZONE 'UTC', 'HH24:MI:SS')
             AS sent, t.remote_request_id AS request_id, t.poll_url, t.last_error,

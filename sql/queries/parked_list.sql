@@ -10,7 +10,7 @@ FROM (
         extract(epoch FROM now() - p.parked_at)::bigint AS parked_s,
         payonce.carrier_of(t) AS carrier, b.open_rows AS batch_rows,
         b.amount AS batch_amount,
-        NULL AS text_only, t.lookup_until, t.last_error,
+        NULL AS text_only, t.last_error,
         @ADVICE_COLUMNS@, @COMMAND_COLUMNS@,
         extract(epoch FROM t.send_until - now())::bigint AS send_s,
         count(*) OVER w AS n, min(p.id) OVER w AS first_id,
@@ -23,7 +23,7 @@ FROM (
         LATERAL (
             SELECT concat(p.cause, p.unwanted, b.carrier,
                 t.result IS NULL, p.request_id IS NULL, t.poll_url IS NULL,
-                t.lookup_until IS NULL, p.silent_host) AS form) f
+                payonce.allows_lookup(t), p.silent_host) AS form) f
     WHERE ($1::text IS NULL OR p.kind = $1)
         AND ($2::text IS NULL OR p.provider = $2)
         AND ($3::text IS NULL OR p.reason = $3)

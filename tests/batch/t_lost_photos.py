@@ -14,7 +14,14 @@ from harness.vendor_batch_rig import SOURCES, Site
 from mocks.server import Handler, Server
 
 PNG = b"\x89PNG\r\n\x1a\n"
-PAGE = 2
+# These are searched as ElevenLabs and OpenAI are.
+VARIANTS = """
+    provider by_member { like = replicate  key = openai
+        find { match = {'/model={model}', '/input/image={input:/image}'} } }
+    provider by_label { like = replicate  key = openai
+        find { match = {'/input/label={own}'}  lag = 900 }
+        submit { body = '{"input":{"+":"{input}", "label":"{own}"}}' } }
+    """
 numbers = itertools.count()
 
 
@@ -28,7 +35,7 @@ class Shop(Handler):
     def photo_of(self, image):
         if image.startswith("data:"):
             return re.search(rb"<(.*)>", base64.b64decode(image.split(",")[1]))[1].decode()
-        name = image.rsplit("/", 1)[1]
+        name = image.rsplit("/", 1)[1].split("?")[0]
         return shop.uploads.get(name, name)
 
     def store(self, name, body):
@@ -70,10 +77,11 @@ class Shop(Handler):
 
     def list_jobs(self):
         start = int(self.path.partition("cursor=")[2] or 0)
-        rows = [self.job(number) for number in list(shop.jobs)[::-1][start : start + PAGE]]
+        listed = list(shop.jobs)[::-1] if shop.is_listing else []
+        rows = [self.job(number) for number in listed[start : start + shop.page]]
         page = {"results": rows, "items": rows}
-        if start + PAGE < len(shop.jobs):
-            cursor = str(start + PAGE)
+        if start + shop.page < len(listed):
+            cursor = str(start + shop.page)
             page |= {"has_more": True, "next_cursor": cursor, "next": f"{shop.url}/v1/predictions?cursor={cursor}"}
         self.reply(200, page)
 
@@ -110,9 +118,9 @@ class ShopSite(Site):
     def common_settings(self):
         kinds = "".join(
             f'kind {name} {{ provider = {name}  model = "a/b"  estimate = 3.2  breaker = 1000 }}\n'
-            for name in ("replicate", "fal")
+            for name in ("replicate", "fal", "by_member", "by_label")
         )
-        return super().common_settings() + providers().replace("base =", "key = openai  base =") + kinds
+        return super().common_settings() + providers().replace("base =", "key = openai  base =") + VARIANTS + kinds
 
 
 def adoptions(out):
@@ -123,6 +131,7 @@ def adoptions(out):
 class Case(TestCase):
     def setUp(self):
         shop.jobs, shop.uploads, shop.faults = {}, {}, {}
+        shop.is_listing, shop.page = True, 2
         shop.shorten = lambda uri: uri.split(",")[0] + ",..."
         self.prompt = f"style {next(numbers)}"
 
@@ -130,7 +139,7 @@ class Case(TestCase):
         self.assertCountEqual([job[0] for job in shop.jobs.values()], photos)
 
 
-class Service(Case):
+class SiteCase(Case):
     @classmethod
     @logs_on_failure()
     def setUpClass(cls):
@@ -147,14 +156,19 @@ class Service(Case):
     def verb(self, *words):
         return self.site.host.payonce(*map(str, words), check=False)[1]
 
-    def order(self, kind, form, photo, fault=None):
-        shop.faults[photo] = fault
-        image = {"link": f"https://photos.example/{photo}", "data": data_uri(photo)}.get(form)
+    def enqueue(self, kind, form, photo, key=None):
+        link = f"https://photos.example/{photo}"
+        signed = f"{link}?X-Amz-Signature={next(numbers)}"
+        image = {"link": link, "signed": signed, "data": data_uri(photo)}.get(form)
         if image is None:
             data = data_uri(photo).split(",")[1]
             image = {"from": self.value(f"SELECT payonce.attach(decode('{data}', 'base64'), 'image/png')"), "as": form}
-        text = json.dumps({"prompt": self.prompt, "image": image})
-        task = self.value(f"SELECT payonce.enqueue('{kind}', '{text}')")
+        order = {"prompt": self.prompt, "image": image}
+        return self.site.db.execute("SELECT payonce.enqueue(%s, %s, dedupe_key => %s)", kind, order, key)
+
+    def order(self, kind, form, photo, fault=None):
+        shop.faults[photo] = fault
+        task = self.enqueue(kind, form, photo)
         self.settle(task)
         return task
 
@@ -172,6 +186,8 @@ class Service(Case):
         url = self.value(f"SELECT result #>> '{{artifacts,0,url}}' FROM payonce.generation_task WHERE id = {task}")
         self.assertEqual(url, f"{shop.url}/out/{photo}.png")
 
+
+class Service(SiteCase):
     def test_links_and_whole_data_uris_are_found(self):
         for kind, form in itertools.product(("replicate", "fal"), ("link", "data")):
             with self.subTest(kind=kind, form=form):
@@ -231,6 +247,77 @@ class Service(Case):
                 self.assertEqual(list(commands), ["bob", "ann"])
                 self.paste(commands["bob"])
                 self.assert_result(task, "bob")
+
+
+class Failover(SiteCase):
+    """The database loses the marks, and with them the orders or what their claims made of them."""
+
+    # photo: kind, form, what the database has afterwards, and what a search does.
+    BILLED = {
+        "ann": ("replicate", "auto", "nothing", "offers"),
+        "bob": ("replicate", "auto", "a repeat", "offers"),
+        "cat": ("replicate", "auto", "the order", "offers"),
+        "dan": ("fal", "link", "nothing", "offers"),
+        "eve": ("by_member", "link", "nothing", "offers"),
+        "fay": ("replicate", "signed", "the order", "offers"),
+        "gus": ("by_label", "link", "nothing", "adopts"),
+        "hal": ("by_label", "link", "the order", "adopts"),
+    }
+    DROPPED = {
+        "ida": ("replicate", "auto", "a repeat", None),
+        "joe": ("replicate", "link", "nothing", None),
+        "kim": ("by_label", "link", "the order", None),
+    }
+    ORDERS = BILLED | DROPPED
+
+    def enqueue_all(self, *wanted):
+        orders = self.ORDERS.items()
+        return {
+            photo: self.enqueue(kind, form, photo, photo) for photo, (kind, form, has, _) in orders if has in wanted
+        }
+
+    def lose_commits(self):
+        site = self.site
+        shop.faults = dict.fromkeys(self.BILLED, "lost") | dict.fromkeys(self.DROPPED, "dropped")
+        shop.is_listing = False
+        site.host.kill()
+        self.enqueue_all("the order")
+        site.cluster.build_standby()
+        site.cluster.cut_replication()
+        tasks = self.enqueue_all("the order", "a repeat", "nothing")
+        site.host.start()
+        for task in tasks.values():
+            self.settle(task)
+        site.cluster.primary.kill()
+        site.cluster.promote()
+        query = "SELECT FROM payonce.parked HAVING count(*) = %s"
+        processes.wait(lambda: site.db.try_rows(query, len(tasks)), "the restored tasks to park")
+        self.enqueue_all("a repeat")
+        shop.is_listing, shop.page = True, 100
+        return tasks
+
+    def test_only_what_the_provider_lacks_is_bought_again(self):
+        tasks = self.lose_commits()
+        for photo, (*_, search) in self.BILLED.items():
+            with self.subTest(photo):
+                shown = self.verb("show", tasks[photo])
+                listed = self.verb("parked", "--candidates", tasks[photo])
+                out = self.buy_if_absent(tasks[photo])
+                self.assertIn("is not bought again", out)
+                self.assertNotIn("requeue --actor", shown)
+                self.assertEqual(bool(adoptions(out)), search == "offers")
+                for _ in range(2 if search == "offers" else 0):
+                    self.paste(adoptions(listed)[photo])
+                self.assert_result(tasks[photo], photo)
+        self.assertIn("lists requests late", self.buy_if_absent(tasks["kim"]))
+        self.assert_billed(*self.BILLED)
+
+        self.buy_if_absent(tasks["ida"])
+        self.assert_result(tasks["ida"], "ida")
+        # Without its input, the task can only release its key.
+        self.assertIn("is failed now", self.buy_if_absent(tasks["joe"]))
+        self.assert_result(self.enqueue("replicate", "link", "joe", "joe"), "joe")
+        self.assert_billed(*self.BILLED, "ida", "joe")
 
 
 class Sheet(Case):

@@ -36,7 +36,7 @@ paid_steps(const struct conf *conf, const char *cause, const char *provider)
 			    { .name = lent("request_id") },
 			    { .name = lent("poll_url") },
 			    { .name = lent("has_result") },
-			    { .name = lent("lookup_until") } };
+			    { .name = lent("allows_lookup") } };
 	PGresult	*res = PQmakeEmptyPGresult(NULL, PGRES_TUPLES_OK);
 	unsigned int	 steps;
 
