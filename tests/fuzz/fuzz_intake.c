@@ -14,6 +14,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include <event2/bufferevent.h>
+
 #include "common/log.h"
 #include "common/mem.h"
 #include "gateway/gateway.h"
@@ -40,6 +42,9 @@ static struct sockaddr_un	 address = { .sun_family = AF_UNIX };
 static socklen_t		 address_len = sizeof(address);
 /* The input, and the beginning of its next request. */
 static const char		*start, *end, *next;
+/* learn_alias() turns these into the intake's random names for them. */
+static char			 length_line[] = "Content-Length:\n";
+static char			 coding_line[] = "Transfer-Encoding:\n";
 
 static int
 keep(void *arg, const char *data, size_t len)
@@ -141,10 +146,44 @@ start_server(void)
 	evhttp_set_gencb(http, on_head, &gateway);
 }
 
+static void
+learn_alias(char *line)
+{
+	struct bufferevent	*peer = intake_connection(gateway.base, NULL);
+	const size_t		 len = strlen(line);
+
+	if (peer == NULL)
+		fatal("cannot make a connection");
+	if (evbuffer_prepend(bufferevent_get_input(peer), line, len) != 0)
+		fatal("cannot add a header");
+	if (bufferevent_read(peer, line, len) != len)
+		fatal("cannot read the renamed header");
+	bufferevent_free(peer);
+	/* The event loop completes that. */
+	(void)event_base_loop(gateway.base, EVLOOP_NONBLOCK);
+}
+
+/*
+ * No client knows an alias, but libFuzzer copies it from this process's memory
+ * when it traces a comparison.
+ */
+static bool
+has_alias(const uint8_t *data, size_t len, const char *line)
+{
+	const size_t	 n = strcspn(line, "\n");
+
+	for (size_t i = 0; i + n <= len; i++)
+		if (strncasecmp((const char *)data + i, line, n) == 0)
+			return true;
+	return false;
+}
+
 void
 fuzz_seed(void)
 {
 	start_server();
+	learn_alias(length_line);
+	learn_alias(coding_line);
 	SEED("\377" POST "Content-Length: 19\r\n\r\nContent-Length: 1\r\n" GET);
 	SEED("\11" GET POST "content-length:2\nExpect: 100-continue\n\nab" GET);
 	SEED("\70" CHUNKED "\r\n3\r\nabc\r\n0\r\n\r\n" CHUNKED "\n0\r\n\r\n");
@@ -177,6 +216,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	int		 fd;
 
 	if (len < 2 || data[0] == 0)
+		return 0;
+	if (has_alias(data, len, length_line) ||
+	    has_alias(data, len, coding_line))
 		return 0;
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
 	if ((text = mem_alloc(len)) == NULL ||
