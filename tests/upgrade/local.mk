@@ -1,6 +1,6 @@
 # tests/upgrade: released programs, their data and their interface
 last_upgrades = \
-	tests/upgrade/t_from_e2b87551.sh \
+	tests/upgrade/t_from_5c32834f.sh \
 	tests/upgrade/t_private_last.py \
 	tests/upgrade/t_rolling.sh
 older_upgrades = \
@@ -13,6 +13,7 @@ older_upgrades = \
 	tests/upgrade/t_from_b7da2d4.sh \
 	tests/upgrade/t_from_ba82f125.sh \
 	tests/upgrade/t_from_bb18dbcb.sh \
+	tests/upgrade/t_from_e2b87551.sh \
 	tests/upgrade/t_from_f4d989e.sh \
 	tests/upgrade/t_from_f8e59107.sh \
 	tests/upgrade/t_manuals.py \

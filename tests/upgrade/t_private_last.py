@@ -391,7 +391,7 @@ class PrivateBatches(Case):
 
 
 class LastRelease(Instances, Runs, PrivateBatches):
-    release, is_shared = "e2b87551", True
+    release, is_shared = "5c32834f", True
 
 
 if __name__ == "__main__":

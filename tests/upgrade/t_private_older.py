@@ -67,5 +67,9 @@ class Release010(private.Instances, private.Runs, private.PrivateBatches):
     release, is_shared = "2569e828", True
 
 
+class Release011(private.Instances, private.Runs, private.PrivateBatches):
+    release, is_shared = "e2b87551", True
+
+
 if __name__ == "__main__":
     unittest.main(warnings="ignore")

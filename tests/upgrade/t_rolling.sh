@@ -189,7 +189,7 @@ roll()
 	down
 }
 
-[ $# -gt 0 ] || set -- e2b87551
+[ $# -gt 0 ] || set -- 5c32834f
 for release; do
 	roll "$release"
 done
