@@ -267,7 +267,9 @@ BEGIN
 		v_files := v_files || jsonb_build_object('url', f.url,
 		    'type', f.v->'type', 'bytes', f.v->'bytes',
 		    'sha256', f.v->'sha256', 'name', payonce.api_file_name(f.v->>'path'),
-		    'blacked_out', f.n = ANY (v_blacked_out));
+		    'blacked_out', f.n = ANY (v_blacked_out),
+		    -- The store's configured URL may have a user and a password.
+		    'store_url', regexp_replace(f.v->>'store_url', '^(\w+://)[^/]*@', '\1'));
 		IF f.v->>'path' IS NOT NULL AND NOT f.v ? 'url' THEN
 			v_output := replace(v_output, to_json(payonce.file_mark()
 			    || (f.v->>'path'))::text, to_json(f.url)::text);
