@@ -504,9 +504,8 @@ BEGIN
 		ON CONFLICT DO NOTHING;
 	WHEN 'retryJob' THEN
 		PERFORM payonce.api_need_orders(c, ARRAY(SELECT t.id
-		   FROM payonce.generation_task t
-		  WHERE t.id = ANY (payonce.api_job_tasks(c, p_id))
-		    AND t.status <> 'SUCCEEDED'));
+		   FROM payonce.statuses_of(payonce.api_job_tasks(c, p_id)) t
+		  WHERE t.status <> 'SUCCEEDED'));
 		PERFORM FROM payonce.retry_tasks(payonce.api_job_tasks(c, p_id),
 		    'client ' || c.name);
 	WHEN 'listTasks' THEN
