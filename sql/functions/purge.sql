@@ -14,7 +14,7 @@ LANGUAGE plpgsql SECURITY DEFINER
 AS $$
 BEGIN
 	INSERT INTO payonce.purge_object (task_id, name, store_url)
-	SELECT DISTINCT ON (t.id, f.name) t.id, f.name,
+	SELECT DISTINCT ON (t.id, n.name) t.id, n.name,
 	    coalesce(f.url, t.result #>> '{artifacts,0,store_url}')
 	  FROM payonce.generation_task t, LATERAL (
 		SELECT substring(a->>'path' FROM '/(' || t.id || '[.]\d+/.+)'), a->>'store_url'
@@ -27,7 +27,13 @@ BEGIN
 		 WHERE m[2] = t.id::text
 		UNION
 		SELECT format('%s.%s.response', t.id, t.attempt), NULL
-		  FROM payonce.call c WHERE c.task_id = t.id) f(name, url)
+		  FROM payonce.call c WHERE c.task_id = t.id) f(name, url), LATERAL (
+		SELECT f.name
+		UNION ALL
+		-- The same file may have been stored before the order was lost and repeated.
+		SELECT regexp_replace(f.name, '^\d+', r.lost_id::text) FROM payonce.restored_task r
+		 WHERE r.task_id = t.id AND NOT EXISTS (
+			SELECT FROM payonce.generation_task o WHERE o.id = r.lost_id)) n(name)
 	 WHERE t.id = ANY (p_tasks) AND t.purged_at IS NULL
 	   AND strpos(f.name, '/../') = 0;
 	UPDATE payonce.purge_object o SET is_due = true, due_at = clock_timestamp(), other_stores = '{}'
