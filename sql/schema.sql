@@ -82,6 +82,8 @@ CREATE TABLE generation_task (
 	deferred_at timestamp with time zone,
 	cost_uncorrected numeric,
 	follows_kind boolean,
+	unsigned_input text,
+	unsigned_step text,
 	PRIMARY KEY (id),
 	CHECK (columns_fit(status, reason, lease_owner, lease_token, lease_expires_at, submit_started_at, remote_request_id, submitted_at, result, cancel_requested_at, parked_at, finished_at))
 ) WITH (fillfactor=70, autovacuum_vacuum_scale_factor=0.02, autovacuum_analyze_scale_factor=0.02);
@@ -521,6 +523,7 @@ CREATE TABLE job (
 	command text,
 	edited_at timestamp with time zone,
 	warnings text[],
+	ordered_at timestamp with time zone,
 	UNIQUE (dedupe_key),
 	PRIMARY KEY (id)
 );

@@ -153,6 +153,7 @@ DECLARE
 	v_text		text := CASE WHEN NOT is_checked
 			    THEN add_task.input::text END;
 	v_has_attachments boolean;
+	v_unsigned	text;
 BEGIN
 	v_has_attachments := payonce.check_task(add_task.kind, add_task.input,
 	    v_text, add_task.input_json, add_task.model, add_task.dedupe_key,
@@ -184,12 +185,21 @@ BEGIN
 		-- The repeat of a purged order must not be reported as an invalid attachment.
 		PERFORM payonce.refuse_purged(ARRAY(SELECT t.id FROM payonce.generation_task t
 		    WHERE t.dedupe_key = add_task.dedupe_key));
+		v_id := payonce.repeat_without_upload(add_task.dedupe_key, add_task.kind,
+		    add_task.model, add_task.input);
+		IF v_id IS NOT NULL THEN
+			RETURN v_id;
+		END IF;
 		v_attachments := payonce.attachments_in(add_task.input, add_task.step IS NOT NULL);
 		PERFORM payonce.check_local_attachments(add_task.kind, add_task.input);
 	END IF;
+	-- Most inputs have no URL with a query, and need no closer look.
+	IF add_task.dedupe_key IS NOT NULL AND (is_checked OR strpos(v_text, '?') > 0) THEN
+		v_unsigned := payonce.unsigned_input(add_task.dedupe_key, add_task.input);
+	END IF;
 	INSERT INTO payonce.generation_task (kind, input, model, dedupe_key,
 	    priority, run_at, due, job_id, customer, status, parent_count,
-	    files_host, step, input_json, attachments)
+	    files_host, step, input_json, attachments, unsigned_input)
 	VALUES (add_task.kind, add_task.input, add_task.model,
 	    add_task.dedupe_key, add_task.priority, v_at, v_is_due,
 	    add_task.job_id, nullif(btrim(add_task.customer), ''),
@@ -199,7 +209,7 @@ BEGIN
 	    CASE WHEN v_open > 0 OR v_parents IS NULL THEN ''
 	    ELSE payonce.files_host(add_task.kind, v_parents,
 		payonce.files_sent(add_task.step, add_task.input)) END,
-	    add_task.step, v_written, v_attachments)
+	    add_task.step, v_written, v_attachments, v_unsigned)
 	ON CONFLICT (dedupe_key) WHERE dedupe_key IS NOT NULL DO NOTHING
 	RETURNING id INTO v_id;
 	IF v_id IS NULL THEN

@@ -193,6 +193,19 @@ BEGIN
 		WHERE t.attachments @> ARRAY[p_id] AND payonce.client_of(t.id) = v_client);
 END $$;
 
+-- Whether an input refers to an attachment that does not exist for its caller.
+CREATE OR REPLACE FUNCTION payonce.lacks_attachment(p_input jsonb) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
+AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.references_in(p_input) r
+	    WHERE r.ref->>'from' LIKE 'attachment:%' AND NOT EXISTS (
+		SELECT FROM payonce.attachment a
+		 WHERE a.id = r.ref->>'from' AND payonce.may_use_attachment(a.id)));
+END $$;
+
 -- Validates a new task's attachments and returns their ids, or NULL.
 CREATE OR REPLACE FUNCTION payonce.attachments_in(p_input jsonb,
     p_is_step boolean) RETURNS text[]

@@ -116,6 +116,10 @@ BEGIN
 		RETURN;
 	END IF;
 	PERFORM set_config('payonce.job_checked', p_job::text, true);
+	-- Steps that were never sent may be missing, so no status would be reliable.
+	IF payonce.has_lost_steps(p_job) THEN
+		RETURN;
+	END IF;
 	SELECT max(t.id) AS last, min(t.id) AS first,
 	    coalesce(payonce.combined_status(array_agg(DISTINCT t.status)), 'SUCCEEDED') AS status,
 	    count(*) FILTER (WHERE t.status = 'SUCCEEDED') AS succeeded,

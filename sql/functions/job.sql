@@ -58,10 +58,25 @@ BEGIN
 	RETURN true;
 END $$;
 
+-- The digest that a step would have if no URL of its job were signed.  p_digests has those
+-- of the earlier steps.  Unlike the input, it outlasts a purge, and receipts have it.
+CREATE OR REPLACE FUNCTION payonce.unsigned_step(p_step jsonb, p_parent_names jsonb,
+    p_digests jsonb) RETURNS text
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_parents	jsonb;
+BEGIN
+	SELECT jsonb_agg(p_digests->p.name ORDER BY p.ord) INTO v_parents
+	  FROM jsonb_array_elements_text(p_parent_names) WITH ORDINALITY AS p(name, ord);
+	RETURN payonce.step_digest(payonce.unsigned(p_step), v_parents);
+END $$;
+
 -- The digest under which a step is stored.  If one of the earlier tasks of that name has
 -- the same input in another spelling, or with other signatures, the step keeps its digest.
 CREATE OR REPLACE FUNCTION payonce.stored_digest(p_step jsonb, p_parents jsonb,
-    p_earlier bigint[], p_is_correction boolean) RETURNS text
+    p_unsigned text, p_earlier bigint[], p_is_correction boolean) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
@@ -74,10 +89,10 @@ BEGIN
 	END IF;
 	SELECT d.digest INTO v_earlier
 	  FROM payonce.generation_task t, right(t.dedupe_key, 64) d(digest)
-	 WHERE t.id = ANY (p_earlier) AND (d.digest = v_exact
+	 WHERE t.id = ANY (p_earlier) AND (d.digest = v_exact OR t.unsigned_step = p_unsigned
 	    OR payonce.is_same_step(t, p_step, p_parents)
 		AND payonce.survives_respelling(t, p_is_correction))
-	 ORDER BY d.digest <> v_exact, t.id DESC LIMIT 1;
+	 ORDER BY d.digest <> v_exact NULLS LAST, t.id DESC LIMIT 1;
 	RETURN coalesce(v_earlier, v_exact);
 END $$;
 
@@ -122,7 +137,11 @@ DECLARE
 	v_earlier		jsonb;			-- step: its tasks of earlier orders
 	v_ids			jsonb := '{}'::jsonb;	-- step: its task
 	v_digests		jsonb := '{}'::jsonb;	-- step: its digest
+	v_unsigned_steps	jsonb := '{}'::jsonb;	-- step: its unsigned_step()
 	v_is_correction		boolean := false;
+	v_is_signed		boolean := false;
+	v_found			record;
+	v_unsigned		text;
 	v_parent_ids		bigint[];
 	v_digest		text;
 	v_key			text;
@@ -135,6 +154,7 @@ BEGIN
 		  FROM (SELECT t.step, array_agg(t.id) AS ids FROM payonce.generation_task t
 			 WHERE t.job_id = p_job AND t.step IS NOT NULL GROUP BY t.step) e;
 		v_is_correction := payonce.corrects_spelling(p_job, v_steps);
+		v_is_signed := EXISTS (SELECT FROM payonce.signed_urls(v_steps));
 	END IF;
 	-- A step that is replaced as unsent must not be claimed before it is withdrawn.
 	IF v_is_correction AND NOT p_is_dry THEN
@@ -148,19 +168,36 @@ BEGIN
 		    coalesce(array_agg((v_ids->>p.name)::bigint ORDER BY p.ord), '{}')
 		  INTO parent_digests, v_parent_ids
 		  FROM jsonb_array_elements_text(parents) WITH ORDINALITY AS p(name, ord);
-		v_digest := payonce.stored_digest(spec, parent_digests, (v_earlier->>step_name)::bigint[],
-		    v_is_correction);
+		v_unsigned := NULL;
+		IF v_is_signed THEN
+			v_unsigned := payonce.unsigned_step(spec, parents, v_unsigned_steps);
+		END IF;
+		v_digest := payonce.stored_digest(spec, parent_digests, v_unsigned,
+		    (v_earlier->>step_name)::bigint[], v_is_correction);
 		v_key := p_prefix || format('/%s/%s', step_name, v_digest);
-		SELECT t.id INTO task_id FROM payonce.generation_task t WHERE t.dedupe_key = v_key;
+		SELECT t.id, t.unsigned_step, t.purged_at IS NULL AND payonce.lacks_input(t.id)
+		    AS is_restored
+		  INTO v_found FROM payonce.generation_task t WHERE t.dedupe_key = v_key;
+		task_id := v_found.id;
 		is_new := task_id IS NULL;
+		-- Children build on what is stored, which may have another spelling.
+		IF NOT is_new THEN
+			v_unsigned := coalesce(v_found.unsigned_step, v_digest);
+		END IF;
 		IF NOT is_new AND NOT p_is_dry THEN
 			PERFORM payonce.take_signatures(task_id, spec->'input');
 		END IF;
-		IF (is_new OR payonce.lacks_input(task_id)) AND NOT p_is_dry THEN
+		IF (is_new OR v_found.is_restored) AND NOT p_is_dry THEN
 			task_id := payonce.add_step(p_job, step_name, spec, (v_written->>step_name)::json,
 			    v_key, v_parent_ids, p_customer);
 		END IF;
+		IF is_new AND v_unsigned <> v_digest AND NOT p_is_dry THEN
+			UPDATE payonce.generation_task t SET unsigned_step = v_unsigned WHERE t.id = task_id;
+		END IF;
 		v_digests := v_digests || jsonb_build_object(step_name, v_digest);
+		IF v_is_signed THEN
+			v_unsigned_steps := v_unsigned_steps || jsonb_build_object(step_name, v_unsigned);
+		END IF;
 		v_ids := v_ids || jsonb_build_object(step_name, task_id);
 		RETURN NEXT;
 	END LOOP;
@@ -256,6 +293,7 @@ DECLARE
 	v_job	bigint;
 	v_ids	bigint[];
 	v_is_edit boolean;
+	v_was_lost boolean;
 	v_rows	jsonb[];
 	v_warnings text[];
 	v_warning text;
@@ -272,6 +310,7 @@ BEGIN
 			'database cannot repeat, such as a UUID';
 	END IF;
 	v_is_edit := EXISTS (SELECT FROM payonce.job j WHERE j.id = v_job AND j.tasks <> '{}');
+	v_was_lost := payonce.has_lost_steps(v_job);
 	SELECT array_agg(s.task_id ORDER BY s.task_id),
 	    array_agg(to_jsonb(s) ORDER BY s.ordinality) FILTER (WHERE v_is_edit)
 	  INTO v_ids, v_rows
@@ -285,8 +324,10 @@ BEGIN
 	  WHERE t.id = ANY (ARRAY(SELECT unnest(j.tasks) FROM payonce.job j WHERE j.id = v_job
 		EXCEPT SELECT unnest(v_ids)))
 	    AND t.finished_at IS NULL ORDER BY t.id FOR NO KEY UPDATE;
-	UPDATE payonce.job j SET tasks = v_ids, warnings = v_warnings,
-	       edited_at = CASE WHEN j.tasks = '{}' OR (j.tasks @> v_ids AND j.tasks <@ v_ids)
+	-- An order that brings a lost list back counts as an edit, so that job.ended follows.
+	UPDATE payonce.job j SET tasks = v_ids, warnings = v_warnings, ordered_at = clock_timestamp(),
+	       edited_at = CASE WHEN v_was_lost THEN clock_timestamp()
+		WHEN j.tasks = '{}' OR (j.tasks @> v_ids AND j.tasks <@ v_ids)
 		THEN j.edited_at ELSE clock_timestamp() END
 	 WHERE j.id = v_job;
 	PERFORM payonce.withdraw(ARRAY(SELECT t.id FROM payonce.generation_task t

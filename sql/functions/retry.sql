@@ -69,6 +69,9 @@ BEGIN
 	v_id := payonce.add_task(t.kind, t.input,
 	    (payonce.retry_model(t)).model, t.dedupe_key, t.priority, NULL,
 	    t.job_id, p_parents, t.customer, t.input_json, t.step);
+	IF t.unsigned_step IS NOT NULL THEN
+		UPDATE payonce.generation_task g SET unsigned_step = t.unsigned_step WHERE g.id = v_id;
+	END IF;
 	UPDATE payonce.generation_task g SET retried_as = v_id WHERE g.id = t.id;
 	UPDATE payonce.task_event e SET actor = p_actor,
 	       detail = concat_ws(': ', 'retry of task ' || t.id, p_note)

@@ -40,7 +40,7 @@ AS $$
 BEGIN
 	RETURN QUERY SELECT DISTINCT s.url, u.url
 	  FROM jsonb_path_query(p_input, 'strict $.** ? (@.type() == "string"
-		&& @ like_regex "^https?://[^?]*[?]")') j,
+		&& @ starts with "http" && @ like_regex "^https?://[^?]*[?]")') j,
 	       LATERAL (SELECT j #>> '{}') s(url), payonce.unsigned_url(s.url) u(url)
 	 WHERE u.url IS NOT NULL;
 END $$;
@@ -76,6 +76,22 @@ BEGIN
 	RETURN payonce.replace_urls(p_input, (
 	    SELECT jsonb_object_agg(payonce.url_text(s.url), payonce.url_text(s.unsigned))
 	      FROM payonce.signed_urls(p_input) s));
+END $$;
+
+-- The value of generation_task.unsigned_input, by which a repeat is recognized once the
+-- input is lost or purged.  Batches and runs have their own rule, --ignore-signatures.
+CREATE OR REPLACE FUNCTION payonce.unsigned_input(p_key text, p_input jsonb) RETURNS text
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF p_key ~ '^batch [0-9]+/' OR payonce.run_of(p_key) IS NOT NULL THEN
+		RETURN NULL;
+	END IF;
+	IF NOT EXISTS (SELECT FROM payonce.signed_urls(p_input)) THEN
+		RETURN NULL;
+	END IF;
+	RETURN payonce.input_digest(payonce.unsigned(p_input));
 END $$;
 
 -- An input without its signatures and the names of its attachments.
@@ -144,5 +160,6 @@ AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM payonce.generation_task t
 	    WHERE t.id = p_task AND t.kind = p_kind AND (t.model <> p_model) IS NOT TRUE
-	      AND t.input <> p_input AND payonce.unsigned(t.input) = payonce.unsigned(p_input));
+	      AND t.input <> p_input AND (payonce.unsigned(t.input) = payonce.unsigned(p_input)
+		OR t.unsigned_input = payonce.unsigned_input(t.dedupe_key, p_input)));
 END $$;

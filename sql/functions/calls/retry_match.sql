@@ -194,8 +194,9 @@ BEGIN
 		ELSIF v_choice = 'order' THEN
 			PERFORM payonce.call_release_key(v_match, task_id);
 		ELSIF NOT v_is_same AND p_is_large AND EXISTS (
-		    SELECT FROM payonce.generation_task t, payonce.signed_urls(t.input)
-		     WHERE t.id = task_id) THEN
+		    SELECT FROM payonce.generation_task t WHERE t.id = task_id
+		       AND (t.unsigned_input IS NOT NULL
+			OR EXISTS (SELECT FROM payonce.signed_urls(t.input)))) THEN
 			call_id := NULL;
 			task_id := NULL;
 			EXIT;

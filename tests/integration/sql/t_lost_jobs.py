@@ -1,0 +1,398 @@
+"""Orders that are repeated after their input is gone, by lost commits or by a purge.
+
+The tests act as a supervisor, and keep what its receipts would have.
+"""
+
+import itertools
+import json
+import os
+import subprocess
+import unittest
+
+from harness import testcase
+from harness.postgres import Refused, Session
+from harness.testcase import TestCase
+
+LINKS = {
+    "S3": "https://b.s3.example/{photo}?X-Amz-Date=2027010{n}&X-Amz-Expires=60&X-Amz-Signature={n}",
+    "S3 version 2": "https://b.s3.example/{photo}?AWSAccessKeyId=a&Expires={n}&Signature={n}",
+    "Google": "https://storage.example/b/{photo}?X-Goog-Date={n}&X-Goog-Signature={n}",
+    "Azure": "https://a.blob.example/c/{photo}?sv=2024&se={n}&sig={n}",
+    "Supabase": "https://p.example/storage/v1/object/sign/b/{photo}?token={n}",
+}
+signatures = itertools.count(1)
+ERASE = "SELECT count(*) FROM payonce.purge_customer('ann')"
+PHOTO = "SELECT payonce.attach('a photo', 'image/png', 'ann.png', 'ann')"
+
+
+def setUpModule():
+    global db
+    Session(os.environ["PAYONCE_TEST_PG"] + " dbname=postgres").execute("CREATE DATABASE lost")
+    db = Session(os.environ["PAYONCE_TEST_PG"] + " dbname=lost")
+    subprocess.check_output(["./payonce", "-d", db.conninfo, "migrate"])
+    db.execute((testcase.LIB / "claim.sql").read_text())
+    db.execute("""INSERT INTO payonce.kind (kind, provider, model, estimate, currency, events, by_host) VALUES
+        ('clip', 'p', 'm', 1, 'USD', NULL, 'a'),
+        ('webhook-shop', NULL, NULL, NULL, NULL, '{job.ended,task.succeeded}', 'a')""")
+    claim()
+
+
+def link(store="S3", photo="ann.png"):
+    return LINKS[store].format(photo=photo, n=next(signatures))
+
+
+def film(photo, take=1, last=None):
+    """Only the first step has the photo, unless the last gets one too."""
+    portrait = {"kind": "clip", "try": take, "input": {"image_url": photo}}
+    return {"steps": {"portrait": portrait, "clip": {"kind": "clip", "input": {"end": last}, "after": ["portrait"]}}}
+
+
+def order(job, key="film"):
+    return int(db.execute("SELECT payonce.enqueue_job(%s, %s, 'ann')", job, key))
+
+
+def api(operation, job=None, body=None, client="shop"):
+    query = "SELECT * FROM payonce.api_call(%s, %s, NULL, NULL, NULL, '', %s, NULL, %s, 'film', 'token', '{}')"
+    return db.rows(query, operation, client, job, body)[0]
+
+
+def claim(expired=False):
+    return db.rows("SELECT * FROM test.claim('a', '{clip}', '{p}', '{m}', '{1}', 3600, %s)", expired)
+
+
+def write(task, op, **members):
+    change = {"op": op, "id": task["id"], "token": task["lease_token"]} | members
+    assert db.rows("SELECT FROM payonce.write('a', %s) WHERE NOT is_busy", json.dumps([change])), op
+
+
+def work(count=None):
+    """Finishes tasks until none is left.  Returns the receipts of those that it had to buy."""
+    receipts = []
+    while len(receipts) != count and (tasks := claim(expired=True)):
+        (task,) = tasks
+        if task["status"] == "RUNNING":
+            write(task, "mark", cost=1, currency="USD")
+            receipts.append(task)
+        path = f"/state/artifacts/{task['id']}.1/0.png"
+        file = {"path": path, "store_url": f"https://store/{task['id']}.1/0.png"}
+        write(task, "done", result=json.dumps({"artifacts": [file]}))
+    return receipts
+
+
+def replay(*receipts):
+    for receipt in receipts:
+        db.execute(
+            """SELECT payonce.replay_receipts('a', ARRAY[%s::bigint], '{1}', '{submitted}', ARRAY[%s], NULL, NULL, NULL,
+            NULL, NULL, NULL, NULL, NULL, '{60}', ARRAY[%s::bigint], ARRAY[%s::bigint], ARRAY[%s])""",
+            receipt["id"],
+            f"request {receipt['id']}",
+            *(receipt[name] for name in ("created_us", "lease_token", "order_json")),
+        )
+
+
+def of_last_release(receipt):
+    members = json.loads(receipt["order_json"])
+    return receipt | {"order_json": json.dumps({name: members[name] for name in members if "unsigned" not in name})}
+
+
+def lose(after=0):
+    """Deletes the tasks after this number; with 0, also all jobs and uploads."""
+    for table, column in [
+        ("task_event", "task_id"),
+        ("task_dep", "child"),
+        ("past_attempt", "task_id"),
+        ("purge_object", "task_id"),
+        ("generation_task", "id"),
+    ]:
+        db.execute(f"DELETE FROM payonce.{table} WHERE {column} > %s", after)
+    for table in ("job", "attachment", "purge_log") * (after == 0):
+        db.execute(f"DELETE FROM payonce.{table}")
+
+
+def events(type):
+    query = "SELECT input->'data' AS data FROM payonce.generation_task WHERE input->>'type' = %s ORDER BY id"
+    return [row["data"] for row in db.rows(query, type)]
+
+
+def endings():
+    return [(event["status"], event["succeeded"]) for event in events("job.ended")]
+
+
+class Case(TestCase):
+    def setUp(self):
+        lose()
+
+
+class SignedLinks(Case):
+    def test_any_order_of_receipts_and_repeats(self):
+        for store, steps in zip(itertools.cycle(LINKS), itertools.permutations([0, 1, "repeat"])):
+            for last in False, True:
+                with self.subTest(store=store, steps=steps, last=last):
+                    lose()
+                    order(film(link(store), last=last and link(store)))
+                    receipts = work()
+                    lose()
+                    for step in *steps, "repeat":
+                        if step == "repeat":
+                            order(film(link(store), last=last and link(store)))
+                        else:
+                            replay(receipts[step])
+                    self.assertEqual((work(), endings()), ([], [("SUCCEEDED", 2)]))
+
+    def test_receipts_of_the_last_release_match_the_exact_order(self):
+        for steps in itertools.permutations([0, 1, "repeat"]):
+            with self.subTest(steps):
+                lose()
+                job = film(link(), last=link())
+                order(job)
+                receipts = list(map(of_last_release, work()))
+                lose()
+                for step in steps:
+                    order(job) if step == "repeat" else replay(receipts[step])
+                self.assertEqual((work(), endings()), ([], [("SUCCEEDED", 2)]))
+
+    def test_keys_are_those_of_the_last_release(self):
+        job = order({"steps": {"a": {"kind": "clip", "input": {"url": LINKS["Azure"].format(photo="a", n=1)}}}})
+        key = db.execute("SELECT dedupe_key FROM payonce.generation_task")
+        self.assertEqual(key, f"job {job}/a/92ea10979475725f1a9a8389e53ca546840fb52dd24603c2d090162822501fd7")
+
+    def test_an_edit_is_still_bought(self):
+        for edit, is_repeat_first in itertools.product(["photo", "try"], [False, True]):
+            with self.subTest(edit=edit, is_repeat_first=is_repeat_first):
+                lose()
+                order(film(link()))
+                receipts = work()
+                lose()
+                job = film(link(photo="bob.png")) if edit == "photo" else film(link(), take=2)
+                if is_repeat_first:
+                    order(job)
+                replay(*receipts)
+                order(job)
+                self.assertEqual(len(work()), 2)
+
+    def test_a_task(self):
+        def enqueue(photo="ann.png"):
+            return db.execute("SELECT payonce.enqueue('clip', %s, dedupe_key => 'k')", {"url": link(photo=photo)})
+
+        for is_repeat_first in False, True:
+            with self.subTest(is_repeat_first=is_repeat_first):
+                lose()
+                enqueue()
+                receipts = work()
+                lose()
+                if is_repeat_first:
+                    enqueue()
+                replay(*receipts)
+                self.assertRaisesRegex(Refused, "another input", enqueue, "bob.png")
+                enqueue()
+                self.assertEqual(work(), [])
+
+    def test_a_gateway_call(self):
+        def admit(photo="ann.png"):
+            url = link(photo=photo)
+            query = """SELECT * FROM payonce.call_admit(1, '', 'shop', md5(%s), 'http:shop:k', 'clip', 'm', %s,
+                NULL, 60, 0, '{}', md5(%s), 'W', md5(%s))"""
+            return db.rows(query, url, {"url": url}, url, url)[0]
+
+        db.execute("SELECT payonce.gateway_renew(1, 'here', 1)")
+        for is_repeat_first in False, True:
+            with self.subTest(is_repeat_first=is_repeat_first):
+                lose()
+                admit()
+                receipts = work()
+                self.assertEqual(len(receipts), 1)
+                lose()
+                if is_repeat_first:
+                    admit()
+                replay(*receipts)
+                self.assertEqual(admit("bob.png")["state"], "23505")
+                self.assertEqual((admit()["is_old"], work()), (True, []))
+
+    def test_a_batchs_row_keeps_its_own_rule(self):
+        db.execute("SELECT payonce.enqueue('clip', %s, dedupe_key => 'batch 1/row')", {"url": link()})
+        self.assertNotIn("unsigned", work()[0]["order_json"])
+
+    def test_a_purge_or_an_erasure(self):
+        for statement in ERASE, "SELECT payonce.purge_job(id) FROM payonce.job":
+            for is_restored in False, True:
+                with self.subTest(statement, is_restored=is_restored):
+                    lose()
+                    order(film(link(), last=link()))
+                    receipts = work()
+                    if is_restored:
+                        lose()
+                        replay(*receipts)
+                        work()
+                    db.execute(statement)
+                    job = order(film(link(), last=link()))
+                    self.assertEqual((work(), db.execute("SELECT payonce.job_status(%s)", job)), ([], "SUCCEEDED"))
+                    order(film(link(), take=2))
+                    self.assertEqual(len(work()), 2)
+
+    def test_a_retried_step_after_a_purge(self):
+        order(film(link()))
+        (task,) = claim()
+        write(task, "mark", cost=1, currency="USD")
+        write(task, "fail", reason="failed_by_provider")
+        db.execute("SELECT payonce.retry(%s)", task["id"])
+        self.assertEqual(len(work()), 2)
+        db.execute(ERASE)
+        order(film(link()))
+        self.assertEqual(work(), [])
+
+    def test_a_purge_by_age_frees_the_key(self):
+        order(film(link()))
+        work()
+        db.execute("SELECT payonce.purge_old(now(), false, 0, false)")
+        order(film(link()))
+        self.assertEqual(len(work()), 2)
+
+    def test_a_queued_step_takes_the_newest_signature(self):
+        order(film(link()))
+        newest = link()
+        order(film(newest))
+        self.assertEqual(json.loads(work()[0]["input"]), {"image_url": newest})
+
+
+class LostList(Case):
+    def test_only_the_repeat_ends_the_job(self):
+        job = api("createJob", body=film("a"))["body"]["id"]
+        receipts = work(1)
+        lose()
+        replay(*receipts)
+        self.assertEqual((work(), endings(), len(events("task.succeeded"))), ([], [], 1))
+        self.assertEqual(api("getJob", job)["state"], "P0002")
+        self.assertEqual(api("createJob", body=film("a"))["body"]["id"], job)
+        self.assertEqual((len(work()), endings()), (1, [("SUCCEEDED", 2)]))
+        self.assertEqual(api("getJob", job, client="other")["state"], "P0002")
+
+    def test_also_if_nothing_is_missing(self):
+        api("createJob", body=film("a"))
+        receipts = work()
+        lose()
+        replay(*receipts)
+        self.assertEqual((work(), endings()), ([], []))
+        for _ in range(2):
+            api("createJob", body=film("a"))
+            self.assertEqual((work(), endings()), ([], [("SUCCEEDED", 2)]))
+        self.assertEqual(events("job.ended")[0]["idempotency_key"], "film")
+
+    def test_a_job_without_a_key(self):
+        order(film("a"), key=None)
+        receipts = work(1)
+        lose()
+        replay(*receipts)
+        self.assertEqual((work(), endings()), ([], []))
+
+    def lose_an_edit(self):
+        """The copy has the first version, whose last step is queued.  Returns the edit's receipt."""
+        order(film("a"))
+        work(1)
+        kept = db.execute("SELECT max(id) FROM payonce.generation_task")
+        db.execute("CREATE TEMP TABLE copy AS TABLE payonce.job")
+        longer = film("a")
+        longer["steps"] |= {"song": {"kind": "clip", "priority": 0}, "mix": {"kind": "clip", "after": ["song"]}}
+        order(longer)
+        (song,) = work(1)
+        lose(kept)
+        db.execute("""UPDATE payonce.job j SET tasks = c.tasks, edited_at = c.edited_at, ordered_at = c.ordered_at
+            FROM copy c; DROP TABLE copy""")
+        return longer, song
+
+    def test_an_older_list_is_no_success(self):
+        longer, song = self.lose_an_edit()
+        replay(song)
+        self.assertEqual((len(work()), endings()), (1, []))
+        order(longer)
+        self.assertEqual((len(work()), endings()), (1, [("SUCCEEDED", 4)]))
+
+    def test_the_older_list_may_be_ordered_again(self):
+        for is_repeat_first in False, True:
+            with self.subTest(is_repeat_first=is_repeat_first):
+                lose()
+                _, song = self.lose_an_edit()
+                if is_repeat_first:
+                    order(film("a"))
+                replay(song)
+                work()
+                if not is_repeat_first:
+                    order(film("a"))
+                self.assertEqual(endings(), [("SUCCEEDED", 2)])
+
+    def test_grouped_tasks_and_batches_keep_their_events(self):
+        db.execute("SELECT payonce.enqueue('clip', '{}', job_id => 77)")
+        batch = db.execute("SELECT payonce.batch_begin('batch sheet')")
+        db.execute(
+            """INSERT INTO payonce.batch_task (task_id, job_id, name, line)
+            SELECT task_id, %s, 'row', 1 FROM payonce.add_steps(%s, %s, %s, NULL, false)""",
+            *(batch, batch, film("a")["steps"], f"batch {batch}/row"),
+        )
+        receipts = work()
+        lose()
+        replay(*receipts)
+        work()
+        self.assertCountEqual([event["id"] for event in events("job.ended")], [77, int(batch)])
+
+
+class LostUpload(Case):
+    def lose_with_upload(self, is_last_too, count):
+        photo = {"from": db.execute(PHOTO), "as": "file"}
+        job = film(photo, last=is_last_too and photo)
+        api("createJob", body=job)
+        receipts = work(count)
+        lose()
+        replay(*receipts)
+        return job
+
+    def test_a_sent_step_needs_none(self):
+        for is_last_too, count in (False, 1), (False, 2), (True, 2):
+            with self.subTest(is_last_too=is_last_too, count=count):
+                lose()
+                job = self.lose_with_upload(is_last_too, count)
+                self.assertIsNone(api("createJob", body=job)["state"])
+                self.assertEqual((len(work()), endings()), (2 - count, [("SUCCEEDED", 2)]))
+
+    def test_an_unsent_step_does(self):
+        job = self.lose_with_upload(True, 1)
+        self.assertIn("step clip: invalid attachment", api("createJob", body=job)["message"])
+        self.assertEqual((work(), endings()), ([], []))
+        db.execute(PHOTO)
+        api("createJob", body=job)
+        self.assertEqual((len(work()), endings()), (1, [("SUCCEEDED", 2)]))
+
+    def test_so_does_another_client(self):
+        job = self.lose_with_upload(False, 2)
+        self.assertIn("invalid attachment", api("createJob", body=job, client="other")["message"])
+
+
+class FormerNumber(Case):
+    def objects(self, is_taken):
+        order(film("a"))
+        (former,) = work(1)
+        lose()
+        order(film("a"))
+        replay(former)
+        work()
+        if is_taken:
+            db.execute(
+                """INSERT INTO payonce.generation_task (id, kind, input) OVERRIDING SYSTEM VALUE
+                VALUES (%s, 'other', '{}')""",
+                former["id"],
+            )
+        db.execute(ERASE)
+        due = db.rows("SELECT * FROM payonce.due_objects('https://store')")
+        self.assertEqual({row["elsewhere"] for row in due}, {None})
+        return f"{former['id']}.1/0.png", [row["name"] for row in due]
+
+    def test_its_objects_are_erased(self):
+        name, due = self.objects(is_taken=False)
+        self.assertEqual((due.count(name), len(due)), (1, 3))
+
+    def test_unless_another_task_has_it(self):
+        name, due = self.objects(is_taken=True)
+        self.assertEqual((due.count(name), len(due)), (0, 2))
+
+
+if __name__ == "__main__":
+    testcase.restart_under("with-pg")
+    unittest.main()
