@@ -300,7 +300,7 @@ DECLARE
 BEGIN
 	PERFORM payonce.check_job(job::jsonb);
 	v_job := payonce.lock_job(dedupe_key);
-	IF (SELECT bool_and(t.customer <> nullif(enqueue_job_json.customer, ''))
+	IF (SELECT bool_and(t.customer <> nullif(btrim(enqueue_job_json.customer), ''))
 	    FROM payonce.generation_task t
 	   WHERE t.job_id = v_job AND t.step IS NOT NULL AND t.customer <> '') THEN
 		RAISE EXCEPTION 'payonce: dedupe_key % belongs to job %, which is '
