@@ -28,8 +28,9 @@ struct event_base;
 /* connect.c */
 
 /*
- * PQconnectdbParams() with two defaults: a connect_timeout, and, among several
- * hosts, target_session_attrs=primary.  PQreset() keeps both.
+ * PQconnectdbParams() with defaults: deadlines for the connect and for a silent
+ * peer, and, among several hosts, target_session_attrs=primary.  PQreset()
+ * keeps them.
  */
 PGconn	*connect_database(const char *const *keys, const char *const *values);
 /* Whether this session's transactions are read-only by default. */

@@ -19,7 +19,7 @@
 #include "supervisor/supervisor.h"
 
 #define BACKOFF_MIN_MS	100
-#define BACKOFF_MAX_MS	5000
+#define BACKOFF_MAX_MS	2000
 #define READ_ONLY_STATE	"25006"
 #define CANCEL_S	10
 #define WARNING_MS	10000	/* between two of the database's own */
@@ -152,9 +152,8 @@ conn_start(struct event_base *base, const char *database,
     connector_handler *handler, void *arg)
 {
 	const char *const keys[] = { "dbname", "fallback_application_name",
-	    "client_encoding", "keepalives_idle", NULL };
-	const char *const values[] = { database, "payonced", "UTF8", "30",
-	    NULL };
+	    "client_encoding", NULL };
+	const char *const values[] = { database, "payonced", "UTF8", NULL };
 
 	return connector_start(base, keys, values, handler, arg);
 }
