@@ -128,6 +128,8 @@ on_ticked(struct super *super, enum db_outcome outcome, PGresult *res,
 
 	(void)arg;
 	super->tick.is_asking = false;
+	if (outcome == DB_GONE)
+		took_ms = 0;	/* That was the outage, and not the query. */
 	super->tick.next = mono_add_ms(now, took_ms * REST > REST_MIN_MS ?
 	    took_ms * REST : REST_MIN_MS);
 	if (took_ms <= SLOW_MS || outcome != DB_OK)

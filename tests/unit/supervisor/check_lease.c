@@ -163,6 +163,28 @@ START_TEST(test_no_memory_for_a_pool)
 }
 END_TEST
 
+/* A slow tick is followed by a rest, but one that met an outage is not. */
+START_TEST(test_rest_after_a_long_tick)
+{
+	const enum db_outcome outcome = _i == 0 ? DB_OK : DB_GONE;
+	PGresult *res = PQmakeEmptyPGresult(NULL, PGRES_TUPLES_OK);
+	struct db_call *call = NULL;
+
+	super.state = SUPER_READY;
+	super.session.state = SESSION_READY;
+	super.tick.is_wanted = true;
+	super.tick.next_far = mono_add_ms(mono_now(), 3600000);
+	tick_run(&super);
+	call = TAILQ_FIRST(&super.db->calls);
+	ck_assert_ptr_nonnull(call);
+	super.tick.asked_at = mono_add_ms(super.tick.asked_at, -31000);
+	call->fn(&super, outcome, res, call->arg);
+	ck_assert_int_eq(mono_left_ms(super.tick.next) > 1000,
+	    outcome == DB_OK);
+	PQclear(res);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -175,6 +197,7 @@ main(void)
 	tcase_add_test(tc, test_silent_worker_is_not_renewed);
 	tcase_add_test(tc, test_renew_without_memory);
 	tcase_add_test(tc, test_no_memory_for_a_pool);
+	tcase_add_loop_test(tc, test_rest_after_a_long_tick, 0, 2);
 	suite_add_tcase(s, tc);
 	return suite_run(s);
 }
