@@ -109,6 +109,7 @@ libcli_a_SOURCES = \
 	cli/doctor/doctor.c \
 	cli/doctor/doctor.h \
 	cli/doctor/host.c \
+	cli/doctor/lost_files.c \
 	cli/doctor/money.c \
 	cli/doctor/programs.c \
 	cli/doctor/server.c \

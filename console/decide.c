@@ -196,7 +196,9 @@ group_rows(struct page *p, const PGresult *res, int row, int count,
 		request = db_text(res, i, "request_id");
 		html_put(p, "<tr>");
 		put_choice(p, res, i);
-		html_put(p, "<td>%s</td><td>", db_text(res, i, "sent"));
+		html_put(p, "<td>%s%s</td><td>", words_is_sent_later(
+		    db_text(res, i, "reason")) ? "after " : "",
+		    db_text(res, i, "sent"));
 		if (!has_field)
 			html_put(p, "%s", request);
 		else
@@ -225,11 +227,12 @@ group(struct page *p, const PGresult *res, int row, int count)
 	html_money(p, db_text(res, row, "at_risk"), db_text(res, row,
 	    "currency"));
 	html_put(p, "</b><span>%s%s</span></div><h2>%d × %s%s%s</h2><p>%s</p>"
-	    "<p class=\"dim\">sent %s%s%s UTC</p>", unpriced > 0 ?
+	    "<p class=\"dim\">sent %s%s%s%s UTC</p>", unpriced > 0 ?
 	    "and some without a known price" : "", unpriced == 0 ? "at risk" :
 	    "", count, folder_label(&p->console->reader, db_text(res, row,
 	    "kind")), provider != NULL ? " at " :
 	    "", provider, words != NULL ? words : reason,
+	    words_is_sent_later(reason) ? "after " : "",
 	    db_text(res, row, "first"), last != NULL ? " – " : "", last);
 	group_advice(p, res, row, steps);
 	html_form(p, "/confirm");

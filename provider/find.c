@@ -346,7 +346,9 @@ find_window(const struct task_context *task, int64_t *ret_since,
 	const int64_t marked_s = task->marked_us / 1000000;
 
 	*ret_since = marked_s > 0 ? marked_s - WINDOW_BEFORE_S : 0;
-	*ret_until = marked_s > 0 ? marked_s + WINDOW_AFTER_S : WINDOW_END_S;
+	*ret_until = marked_s + WINDOW_AFTER_S;
+	if (marked_s <= 0 || task->is_sent_later)
+		*ret_until = WINDOW_END_S;
 }
 
 static int

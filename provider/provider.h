@@ -161,6 +161,7 @@ struct task_context {
 	int		 attempt;
 	int64_t		 created_us;
 	int64_t		 marked_us;	/* the request left then; 0: ? */
+	bool		 is_sent_later;	/* or at any time after that */
 	const char	*key;		/* the provider's secret */
 	const char	*model;
 	const char	*own_id;

@@ -13,6 +13,11 @@
 #define HOST_IS_ALIVE	"(pid <> 0 AND left_at IS NULL AND seen_at > "	\
 			"now() - (lease_s + 10) * interval '1 second')"
 
+/* For a row a of payonce.awaited: that host is running in the new history. */
+#define HOST_IS_APPLYING						\
+	"(a.seen_at > a.noted_at AND a.owner IN (SELECT owner FROM "	\
+	"payonce.host WHERE " HOST_IS_ALIVE "))"
+
 /*
  * The slots in use: kind, owner, tasks.  A task has one only under a lease that
  * its host renews, so not in a vendor batch, and not while it is stopped.
@@ -182,8 +187,11 @@ extern const char	sql_demo_enqueue[];
 extern const char	sql_demo_report[];
 extern const char	sql_disk_retention[];
 extern const char	sql_disk_use[];
+extern const char	sql_doctor_barrier[];
 extern const char	sql_doctor_holds[];
 extern const char	sql_doctor_leases[];
+extern const char	sql_doctor_lost_files[];
+extern const char	sql_doctor_models[];
 extern const char	sql_doctor_requests[];
 extern const char	sql_doctor_snapshots[];
 extern const char	sql_drain_calls[];

@@ -85,8 +85,7 @@ GRANT EXECUTE ON FUNCTION
     payonce.host_seen(text, text, int, text, jsonb, bigint, text[], boolean,
 	int),
     payonce.host_left(text, int), payonce.host_retire,
-    payonce.enter(text, text, int, text, uuid, bigint, int, int, boolean,
-	bigint),
+    payonce.enter,
     payonce.host_applied(text, uuid, bigint),
     payonce.replay_receipts, payonce.host_reported,
     payonce.take_check, payonce.note_check,
@@ -99,7 +98,7 @@ GRANT EXECUTE ON FUNCTION
 GRANT EXECUTE ON FUNCTION payonce.installation()
     TO payonce_supervisor, payonce_operator, payonce_reader, payonce_app, payonce_gateway;
 -- a supervisor that reloads releases what it held for an account itself
-GRANT EXECUTE ON FUNCTION payonce.settings(), payonce.settings_for,
+GRANT EXECUTE ON FUNCTION payonce.settings(), payonce.settings_for, payonce.lossless_problem,
     payonce.purge_pending, payonce.purge_swept,
     payonce.release_kind(text, text)
     TO payonce_supervisor, payonce_operator;

@@ -482,6 +482,7 @@ CREATE TABLE host_conf (
 	owner text NOT NULL,
 	providers text[],
 	budgets text[] NOT NULL,
+	models jsonb,
 	PRIMARY KEY (owner)
 );
 

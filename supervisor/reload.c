@@ -338,6 +338,8 @@ reload_run(struct super *super, struct buf *told)
 	/* The servers use the new database at once, so we must do the same. */
 	if (strcmp(old->database, next->database) != 0)
 		db_reconnect(super->db);
+	else if (next->has_lossless_failover && !old->has_lossless_failover)
+		session_set(super, SESSION_NEW);	/* checks the server */
 	conf_free(&old);
 	go_on(super);
 	tell_unusable(told, next);

@@ -144,7 +144,12 @@ parked_table(struct cli *cli, const PGresult *res, int row, int count)
 			    "unwanted"), db_text(res, i, "reason"));
 		else
 			table_cell(t, COLOUR_NONE, db_text(res, i, "reason"));
-		table_cell(t, COLOUR_NONE, db_text(res, i, "marked_text"));
+		if (words_is_sent_later(db_text(res, i, "reason")))
+			table_cellf(t, COLOUR_NONE, "after %s", db_text(res, i,
+			    "marked_text"));
+		else
+			table_cell(t, COLOUR_NONE, db_text(res, i,
+			    "marked_text"));
 		table_cellf(t, COLOUR_NONE, "%s%s", billed == NULL &&
 		    money[0] != '\0' ? "~" : "", money);
 	}

@@ -37,8 +37,8 @@ static const char	hosts_sql[] =
 static const char	awaited_sql[] =
     "SELECT owner, hostname, seen_at, noted_at, why, max_task_id, "
     "extract(epoch FROM now() - seen_at)::bigint AS seen_s, "
-    "extract(epoch FROM now() - noted_at)::bigint AS noted_s "
-    "FROM payonce.awaited ORDER BY owner";
+    "extract(epoch FROM now() - noted_at)::bigint AS noted_s, "
+    HOST_IS_APPLYING " AS is_applying FROM payonce.awaited a ORDER BY owner";
 
 static const char	files_sql[] =
     "SELECT owner, kind, tasks, advice FROM payonce.files_awaited "
@@ -75,7 +75,7 @@ static const char	events_sql[] =
 
 enum query { KINDS, PAUSES, HOSTS, AWAITED, FILES, STORE, SPEND, BUDGETS,
 	DEFERRED, ERRORS, STOPPED, UNSERVED, ELSEWHERE, PREFIXES, PROVIDERS,
-	EVENTS, QUERY_MAX };
+	BARRIER, EVENTS, QUERY_MAX };
 
 /* What is asked, and the member of --json that has the answer. */
 static const struct {
@@ -99,6 +99,7 @@ static const struct {
 	    "payonce.store_prefix WHERE other IS NOT NULL ORDER BY url" },
 	[PROVIDERS] = { "missing_providers",
 	    "SELECT * FROM payonce.missing_providers()" },
+	[BARRIER] = { "barrier", "TABLE payonce.barrier" },
 	[EVENTS] = { "events", events_sql },
 };
 
@@ -124,8 +125,8 @@ static void	hosts_list(const struct cli *, const PGresult *);
 static void	spend_list(const PGresult *);
 static void	budgets_list(const struct cli *, const PGresult *,
 		    const char *command);
-static void	awaited_list(const struct cli *, const PGresult *,
-		    const char *command);
+static void	barrier_tell(const struct cli *, const PGresult *);
+static void	awaited_list(const PGresult *, const char *command);
 static void	files_list(const struct cli *, const PGresult *);
 static void	store_list(const struct cli *, const PGresult *,
 		    const PGresult *prefixes);
@@ -307,7 +308,8 @@ print_text(struct cli *cli, PGresult *const *res)
 	budgets_list(cli, res[BUDGETS], command);
 	queued_list(cli, res[KINDS], res[PAUSES]);
 	deferred_list(cli, res[DEFERRED]);
-	awaited_list(cli, res[AWAITED], command);
+	barrier_tell(cli, res[BARRIER]);
+	awaited_list(res[AWAITED], command);
 	files_list(cli, res[FILES]);
 	providers_list(cli, res[PROVIDERS]);
 	store_list(cli, res[STORE], res[PREFIXES]);
@@ -494,23 +496,35 @@ budgets_list(const struct cli *cli, const PGresult *res, const char *command)
 }
 
 static void
-awaited_list(const struct cli *cli, const PGresult *res, const char *command)
+barrier_tell(const struct cli *cli, const PGresult *res)
 {
-	const char	*y = colour_on(cli, COLOUR_YELLOW);
-	const char	*off = colour_off(cli, COLOUR_YELLOW);
-	char		 ago[32], seen[32];
-	int		 i;
+	char	 ago[32], left[32];
 
-	if (PQntuples(res) > 0) {
-		words_ago(db_i64(res, 0, "noted_s", 0), ago, sizeof(ago));
-		(void)printf("%sbarrier%s since %s the database may have "
-		    "lost records of payments (%s):\n"
-		    "     tasks up to %s wait until these hosts have applied "
-		    "their receipts,\n"
-		    "     and so do newer tasks with a key\n", y, off,
-		    ago, db_text(res, 0, "why"), db_text(res, 0,
-		    "max_task_id"));
-	}
+	if (PQntuples(res) == 0)
+		return;
+	words_ago(db_i64(res, 0, "noted_s", 0), ago, sizeof(ago));
+	words_span(db_i64(res, 0, "left_s", 0), left, sizeof(left));
+	(void)printf("%sbarrier%s since %s the database may have lost records "
+	    "of payments\n     (%s):\n"
+	    "     tasks up to %s, and newer ones with a key, wait\n",
+	    colour_on(cli, COLOUR_YELLOW), colour_off(cli, COLOUR_YELLOW), ago,
+	    db_text(res, 0, "cause"), db_text(res, 0, "max_task_id"));
+	if (db_i64(res, 0, "left_s", 0) > 0)
+		(void)printf("     for another %s, since a host that the "
+		    "database has forgotten may connect\n", left);
+	else if (db_i64(res, 0, "awaited", 0) == 0)
+		(void)printf("     until a payonced is running\n");
+	if (db_i64(res, 0, "awaited", 0) > 0)
+		(void)printf("     until these hosts have applied their "
+		    "receipts:\n");
+}
+
+static void
+awaited_list(const PGresult *res, const char *command)
+{
+	char	 seen[32];
+	int	 i;
+
 	for (i = 0; i < PQntuples(res); i++) {
 		if (strcmp(db_text(res, i, "owner"), NO_HOST) == 0) {
 			(void)printf("     receipts of that time are removed "
@@ -521,9 +535,17 @@ awaited_list(const struct cli *cli, const PGresult *res, const char *command)
 			continue;
 		}
 		words_ago(db_i64(res, i, "seen_s", 0), seen, sizeof(seen));
+		if (db_bool(res, i, "is_applying")) {
+			(void)printf("     %s, seen %s: it finishes when its "
+			    "requests in flight have ended\n",
+			    db_text(res, i, "owner"), seen);
+			continue;
+		}
 		(void)printf("     %s, seen %s: start payonced there; if it is "
 		    "gone for good:\n"
-		    "       %s waive %s --note WHY\n",
+		    "       %s waive %s --note WHY\n"
+		    "     If no commit was lost, add --unsent, which parks "
+		    "nothing.\n",
 		    db_text(res, i, "owner"), seen, command,
 		    db_text(res, i, "owner"));
 	}

@@ -39,10 +39,10 @@ cmd_waive(struct cli *cli, int argc, char **argv)
 		params[4] = "t";
 	if ((rc = db_open(cli)) != 0)
 		return rc;
-	if ((res = db_query(cli, "SELECT awaited, parked, freed, (SELECT "
-	    "i.lifted_at IS NULL FROM payonce.incarnation i ORDER BY i.n DESC "
-	    "LIMIT 1) AS is_barred FROM payonce.waive($1::text, $2::text, "
-	    "$3::text, $4::boolean, $5::boolean)", 5, params)) == NULL)
+	if ((res = db_query(cli, "SELECT awaited, parked, freed, EXISTS (TABLE "
+	    "payonce.barrier) AS is_barred FROM payonce.waive($1::text, "
+	    "$2::text, $3::text, $4::boolean, $5::boolean)", 5,
+	    params)) == NULL)
 		return EXIT_CODE_FAILED;
 	if (cli->is_json)
 		json_print_rows(res);

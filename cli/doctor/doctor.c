@@ -112,6 +112,7 @@ look(struct doctor *d)
 		doctor_services(d);
 		doctor_work(d);
 		doctor_disk(d);
+		doctor_lost_files(d);
 		doctor_marker(d);
 	}
 	doctor_snapshots(d);

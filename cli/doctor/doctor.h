@@ -89,6 +89,10 @@ void	 doctor_snapshots(struct doctor *);	/* what pins vacuum */
 
 void	 doctor_disk(struct doctor *);
 
+/* doctor/lost_files.c: result folders that lost commits have left behind */
+
+void	 doctor_lost_files(struct doctor *);
+
 /* doctor/money.c: prices and budgets */
 
 void	 doctor_money(struct doctor *);

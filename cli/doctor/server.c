@@ -80,6 +80,9 @@ doctor_schema(struct doctor *d)
 	return is_good ? 0 : EXIT_CODE_FAILED;
 }
 
+#define SETTINGS_WITH(problem)	"SELECT system_id, timeline, " problem \
+				" AS problem FROM payonce.settings_for($1)"
+
 /*
  * Asks the function that payonced itself asks at its start.  A role that may
  * not call it still reads the three settings that matter most.
@@ -89,9 +92,12 @@ doctor_settings(struct doctor *d)
 {
 	const bool	 is_trusted = d->conf != NULL &&
 			    d->conf->has_durable_storage;
+	const bool	 is_lossless = d->conf != NULL &&
+			    d->conf->has_lossless_failover;
 	const char	*params[] = { is_trusted ? "t" : "f" };
-	PGresult	*res = db_try(d->cli, "SELECT system_id, timeline, "
-	    "problem FROM payonce.settings_for($1)", 1, params);
+	PGresult	*res = db_try(d->cli, is_lossless ?
+	    SETTINGS_WITH("coalesce(problem, payonce.lossless_problem())") :
+	    SETTINGS_WITH("problem"), 1, params);
 	const char	*problem;
 
 	if (PQresultStatus(res) == PGRES_TUPLES_OK) {
@@ -105,7 +111,7 @@ doctor_settings(struct doctor *d)
 			    is_trusted ? ", if durable_storage is right" : "",
 			    db_text(res, 0, "system_id"),
 			    db_text(res, 0, "timeline"));
-		if (db_i64(res, 0, "timeline", 0) > UINT32_MAX)
+		if (!is_lossless && db_i64(res, 0, "timeline", 0) > UINT32_MAX)
 			doctor_say(d, HEALTH_WARN, "timeline", "see Managed "
 			    "PostgreSQL in DEPLOYMENT.md", "WAL functions are "
 			    "refused: each restart counts as a failover");

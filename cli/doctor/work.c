@@ -54,16 +54,7 @@ static const struct work_rule rules[] = {
 	    HOST_IS_ALIVE " AND pid <> 0 AND owner NOT IN (SELECT owner FROM "
 	    "payonce.awaited UNION SELECT owner FROM payonce.files_awaited) "
 	    "ORDER BY owner", NULL },
-	{ "barrier", HEALTH_WARN,
-	    "SELECT 'tasks up to ' || max_task_id || CASE owner WHEN "
-	    "'removed-receipts' THEN ' wait for a person: the database is a "
-	    "copy older than the receipts that are kept' ELSE ' wait for ' || "
-	    "owner || ' to apply its receipts' END AS text, CASE owner WHEN "
-	    "'removed-receipts' THEN '' ELSE 'start payonced there, or ' END "
-	    "|| '`payonce waive ' || owner || CASE owner WHEN "
-	    "'removed-receipts' THEN '` parks what may have been paid since' "
-	    "ELSE '` if it is gone for good' END AS next "
-	    "FROM payonce.awaited ORDER BY owner", NULL },
+	{ "barrier", HEALTH_WARN, sql_doctor_barrier, NULL },
 	{ "files", HEALTH_WARN,
 	    "SELECT tasks || ' of kind ' || kind || ', whose files are on ' || "
 	    "owner AS text, advice AS next "
@@ -71,6 +62,7 @@ static const struct work_rule rules[] = {
 	{ "providers", HEALTH_WARN,
 	    "SELECT problem AS text, advice AS next "
 	    "FROM payonce.missing_providers()", NULL },
+	{ "models", HEALTH_WARN, sql_doctor_models, NULL },
 	{ "versions", HEALTH_WARN,
 	    "SELECT 'the hosts run ' || string_agg(version, ', ' ORDER BY "
 	    "regexp_match(version, '([0-9]+)[.]([0-9]+)')::numeric[], version) "

@@ -20,7 +20,7 @@ enum { HITS_MAX = 100, LIST_MAX = 1 << 20 };
 
 static const char	task_sql[] =
     "SELECT id, status, provider, model, own_id, attempt, remote_request_id, "
-    "payonce.search_input(t)::text AS input, "
+    "reason, payonce.search_input(t)::text AS input, "
     "(extract(epoch FROM sent_at) * 1000000)::bigint AS marked_us, "
     "to_char(sent_at, 'YYYY-MM-DD HH24:MI:SS TZ') AS marked_text "
     "FROM payonce.generation_task t, payonce.sent_at(t) WHERE id = $1::bigint";
@@ -105,8 +105,10 @@ tell(const struct cli *cli, const PGresult *task, const PGresult *res,
 	int		 i, n = PQntuples(res);
 
 	(void)printf("%s shows %s%d request%s with the input of task %s, which "
-	    "was sent at %s%s\n", provider, is_cut ? "at least " : "", n,
-	    n == 1 ? "" : "s", id, db_text(task, 0, "marked_text"), n > 0 ?
+	    "was sent %s %s%s\n", provider, is_cut ? "at least " : "", n,
+	    n == 1 ? "" : "s", id,
+	    words_is_sent_later(db_text(task, 0, "reason")) ? "after" : "at",
+	    db_text(task, 0, "marked_text"), n > 0 ?
 	    ":" : ".\n"
 	    "That proves nothing: its list may be delayed or incomplete.");
 	table_column(t, "REQUEST", 0);
@@ -193,6 +195,8 @@ parked_candidates(struct cli *cli, const char *id)
 	t.task = (struct task_context){
 		.task = number, .attempt = (int)db_i64(task, 0, "attempt", 1),
 		.marked_us = db_i64(task, 0, "marked_us", 0),
+		.is_sent_later = words_is_sent_later(db_text(task, 0,
+		    "reason")),
 		.own_id = db_text(task, 0, "own_id"),
 		.model = db_text(task, 0, "model"),
 		.input = input, .input_len = strlen(input)

@@ -193,10 +193,13 @@ turn_to(struct search *s, const PGresult *res, int row)
 					    db_text(res, row, "provider"));
 	const char			*model = db_text(res, row, "model");
 	const int64_t			 at = db_i64(res, row, "marked_us", 0);
+	const bool			 is_later = words_is_sent_later(
+					    db_text(res, row, "reason"));
 
 	if (file == NULL || !provider_has_list(file->provider))
 		return false;
 	if (file != t->file || !text_is_same(model, t->task.model) ||
+	    is_later != t->task.is_sent_later ||
 	    at < s->since_us || at - s->since_us > SHARED_US) {
 		forget_pages(s);
 		s->since_us = at;
@@ -211,6 +214,7 @@ turn_to(struct search *s, const PGresult *res, int row)
 	t->task.task = db_i64(res, row, "id", 0);
 	t->task.attempt = (int)db_i64(res, row, "attempt", 1);
 	t->task.marked_us = at;
+	t->task.is_sent_later = is_later;
 	t->task.own_id = db_text(res, row, "own_id");
 	t->task.model = model;
 	t->task.origin = db_text(res, row, "origin");

@@ -406,6 +406,7 @@ read_main(struct parse *p, struct conf *c)
 	c->is_sandboxed = read_yes(p, cfg, "sandbox", true);
 	c->retires_on_stop = read_yes(p, cfg, "retire_on_stop", false);
 	c->has_durable_storage = read_yes(p, cfg, "durable_storage", false);
+	c->has_lossless_failover = read_yes(p, cfg, "lossless_failover", false);
 	c->shares_files = read_yes(p, cfg, "shared_artifacts", false);
 	c->lease_s = read_seconds(p, cfg, "lease", 1, 86400, 60);
 	c->stop_timeout_s = read_seconds(p, cfg, "stop_timeout", 0, 86400,

@@ -154,6 +154,7 @@ struct conf {
 	bool			 has_resend;	/* a top-level unknown { } */
 	bool			 is_sandboxed;	/* workers: yes */
 	bool			 has_durable_storage;
+	bool			 has_lossless_failover;
 	bool			 retires_on_stop;
 	bool			 shares_files;	/* all hosts see artifacts */
 	int			 lease_s;		/* 60 */

@@ -126,7 +126,7 @@ static cfg_opt_t main_keys[] = {
 	KEY_ONE("lease"), KEY_ONE("stop_timeout"),
 	KEY_ONE("receipt_retention"), KEY_ONE("idle"),
 	KEY_ONE("sandbox"), KEY_ONE("max_artifact"), KEY_ONE("durable_storage"),
-	KEY_ONE("retire_on_stop"),
+	KEY_ONE("retire_on_stop"), KEY_ONE("lossless_failover"),
 	KEY_ONE("shared_artifacts"), KEY_LIST("providers"),
 	{ .name = "console", .type = CFGT_SEC, .flags = CFGF_NODEFAULT,
 	    .subopts = console_keys },

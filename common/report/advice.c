@@ -198,6 +198,7 @@ say_whereabouts(const struct advice *a)
 	const char	*request = db_text(a->res, a->row, "request_id");
 	const char	*url = db_text(a->res, a->row, "poll_url");
 	const char	*own = cause_own_id(a->cli->conf, a->res, a->row);
+	const char	*reason = db_text(a->res, a->row, "reason");
 
 	if (name == NULL)
 		name = "the provider";
@@ -211,8 +212,10 @@ say_whereabouts(const struct advice *a)
 		sayf(a, "The provider knows it%s%s", url != NULL ? ": " :
 		    " as request ", url != NULL ? url : request);
 	else
-		sayf(a, "Look at %.*s for a request made at %s%s%s%s.",
-		    (int)strcspn(name, "."), name, at != NULL ? at :
+		sayf(a, "Look at %.*s for a request made %s %s%s%s%s.",
+		    (int)strcspn(name, "."), name,
+		    words_is_sent_later(reason) ? "after" : "at",
+		    at != NULL ? at :
 		    "that time", own != NULL ? " (our id: " : "",
 		    own != NULL ? own : "", own != NULL ? ")" : "");
 }

@@ -84,6 +84,13 @@ static const struct source	sources[] = {
 	    HOST_IS_ALIVE, {
 	    { "hosts_alive", "gauge", "", "Hosts whose payonced was seen "
 		"within its lease." } } },
+	{ "SELECT noted_s AS barrier_seconds FROM payonce.barrier", {
+	    { "barrier_seconds", "gauge", "", "How long tasks have waited "
+		"after a failover or restore; absent while they do not." } } },
+	{ "SELECT owner AS host, 1 AS host_awaited FROM payonce.awaited ORDER "
+	    "BY owner", {
+	    { "host_awaited", "gauge", "host", "1 for each host whose receipts "
+		"those tasks wait for." } } },
 	{ hosts_sql, {
 	    { "host_seen_timestamp_seconds", "gauge", "host", "When a host "
 		"that has not shut down was last seen." } } },

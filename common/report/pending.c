@@ -166,8 +166,8 @@ explain(struct cli *cli, const PGresult *res)
 	}
 	if (db_bool(res, 0, "is_barred"))
 		return mem_strdup("waits: the database may have lost the "
-		    "record of its payment; `payonce status` names the hosts "
-		    "that are awaited");
+		    "record of its payment; `payonce status` says for how "
+		    "long, or for which hosts");
 	return explain_ready(cli, res);
 }
 

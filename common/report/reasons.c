@@ -247,6 +247,12 @@ words_reason(const char *status, const char *reason)
 	return NULL;
 }
 
+bool
+words_is_sent_later(const char *reason)
+{
+	return reason != NULL && strcmp(reason, "host_waived") == 0;
+}
+
 /* What a change means: [from][to].  A new task comes from the last row. */
 static const char *const
 sentences[TASK_STATUS_MAX + 1][TASK_STATUS_MAX] = {

@@ -90,6 +90,8 @@ char	*words_quote(const char *);
 
 /* reasons.c: a word without a sentence is shown as it is */
 
+/* Whether, with this reason, sent_at() is only the earliest possible time. */
+bool		 words_is_sent_later(const char *reason);
 /* words_reason() is the sentence for a row's reason, or NULL. */
 const char	*words_reason(const char *status, const char *reason);
 /* words_hold() is why a kind is held, or NULL where the detail has it all. */

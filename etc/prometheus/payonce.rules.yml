@@ -39,6 +39,16 @@ groups:
             It did not shut down cleanly. Start payonced there again: its state_dir may have receipts and files
             that nobody else has. If it is gone for good, run `payonce waive {{ $labels.host }} --note WHY`.
 
+      - alert: PayonceHostAwaited
+        # After a routine switchover, every host applies its receipts within moments.
+        expr: payonce_host_awaited == 1
+        for: 3m
+        annotations:
+          summary: "The database has failed over or was restored, and tasks wait for {{ $labels.host }}"
+          description: >-
+            No older task and no new one with a key is sent until that host has applied its receipts.
+            Start payonced there. If it is gone for good, `payonce status` has the command that waives it.
+
       - alert: PayonceBudget
         expr: payonce_budget_used >= 0.8 * payonce_budget_limit
         annotations:
@@ -57,8 +67,10 @@ groups:
             response. Correct its address, region or key, then run `payonce reload`.
 
       - alert: PayonceWaiting
-        # a held kind has an alert of its own, and so has the store
-        expr: payonce_oldest_pending_seconds > 900 unless on (kind) (payonce_kind_held or payonce_store_waiting)
+        # a held kind has an alert of its own, and so have the store and an awaited host
+        expr: >-
+          payonce_oldest_pending_seconds > 900 unless on (kind) (payonce_kind_held or payonce_store_waiting)
+          unless on () payonce_host_awaited
         for: 5m
         annotations:
           summary: "{{ $labels.kind }}: a task has waited for {{ $value | humanizeDuration }}"

@@ -17,7 +17,7 @@ BEGIN
 		WHERE NOT h.is_gone AND (b.name = ANY (h.budgets)) IS NOT FALSE));
 END $$;
 
--- Records the providers and budgets that a host lists, and returns the budgets of other
+-- Records the providers, models and budgets that a host lists, and returns the budgets of other
 -- hosts that it removes.  A host without budgets, such as one that only renders, has no
 -- say about them.
 CREATE OR REPLACE FUNCTION payonce.record_host_conf(p_host text, p_conf jsonb) RETURNS text[]
@@ -28,13 +28,18 @@ DECLARE
 	v_budgets	text[] := ARRAY(SELECT jsonb_object_keys(p_conf->'budgets'));
 	v_former	text[];
 	v_providers	text[];
+	v_models	jsonb;
 BEGIN
 	SELECT c.budgets INTO v_former FROM payonce.host_conf c WHERE c.owner = p_host;
 	IF p_conf ? 'providers' THEN
 		v_providers := ARRAY(SELECT jsonb_array_elements_text(p_conf->'providers'));
 	END IF;
-	INSERT INTO payonce.host_conf VALUES (p_host, v_providers, v_budgets)
-	    ON CONFLICT (owner) DO UPDATE SET providers = v_providers, budgets = v_budgets;
+	SELECT jsonb_object_agg(k.key, jsonb_build_object('provider', k.value->'provider',
+	    'model', k.value->'model')) INTO v_models
+	  FROM jsonb_each(p_conf->'kinds') k WHERE k.value->>'provider' IS NOT NULL;
+	INSERT INTO payonce.host_conf VALUES (p_host, v_providers, v_budgets, v_models)
+	    ON CONFLICT (owner) DO UPDATE
+	   SET providers = v_providers, budgets = v_budgets, models = v_models;
 	IF payonce.guest_of(p_host) IS NOT NULL OR v_budgets || v_former = '{}' THEN
 		RETURN '{}'::text[];
 	END IF;

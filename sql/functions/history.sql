@@ -28,10 +28,11 @@ END $$;
 -- p_kept_since: receipts that it filed before (Unix seconds) are removed.  Is
 -- the database a copy that knows nothing so young, what they knew is lost:
 -- "removed-receipts" is waited for like a host, until a person waives it.
+-- p_is_lossless: the operator states that a promoted server has every commit.
 CREATE OR REPLACE FUNCTION payonce.enter(p_owner text, p_hostname text, p_pid int,
     p_version text, p_known uuid, p_beacon bigint, p_lease_s int,
     p_retention_s int, p_is_behind boolean DEFAULT false,
-    p_kept_since bigint DEFAULT 0)
+    p_kept_since bigint DEFAULT 0, p_is_lossless boolean DEFAULT false)
 RETURNS TABLE (incarnation uuid, why text, is_new boolean,
     is_applied boolean, max_task_id bigint, is_too_old boolean)
 LANGUAGE plpgsql SECURITY DEFINER
@@ -59,6 +60,14 @@ BEGIN
 	 WHERE n.started_at <> pg_postmaster_start_time();
 	SELECT i.* INTO v FROM payonce.incarnation i ORDER BY i.n DESC LIMIT 1;
 	SELECT h.* INTO v_host FROM payonce.host h WHERE h.owner = v_name;
+	-- Such a promotion counts as a restart, so a barrier that is up stays up.
+	IF p_is_lossless
+	    AND payonce.is_lossless_promotion(v, v_host, p_known, p_beacon, p_is_behind) THEN
+		UPDATE payonce.incarnation i SET system_id = v_system, timeline = v_timeline
+		 WHERE i.id = v.id RETURNING i.* INTO v;
+		RAISE WARNING 'payonce: the database has failed over; by lossless_failover it '
+		    'has every commit, so no task waits for receipts';
+	END IF;
 	v_why := CASE
 	    WHEN v.id IS NULL AND p_known IS NULL THEN 'first'
 	    WHEN v.id IS NULL THEN 'forgotten'
@@ -147,11 +156,13 @@ END $$;
 -- Who is waited for, while the barrier is up: hosts that were there not long
 -- before the copy ends, and have not retired.  In a private instance with guests,
 -- each kind has one host, which applies its receipts before it claims.
+-- A waive also holds in later histories, until the host is seen again.
 CREATE OR REPLACE VIEW payonce.awaited AS
 SELECT h.owner, h.hostname, h.seen_at, i.noted_at, i.why, i.max_task_id
   FROM (SELECT n.* FROM payonce.incarnation n ORDER BY n.n DESC LIMIT 1) i
   JOIN payonce.host h ON h.incarnation IS DISTINCT FROM i.id
 	AND h.waived IS DISTINCT FROM i.id
+	AND (h.waived IS NULL OR h.seen_at > h.waived_at)
 	AND (h.retired_at = h.left_at) IS NOT TRUE
 	AND (h.pid = 0 OR NOT payonce.has_guests())
 	AND h.seen_at > i.trace_at - i.retention_s * interval '1 second'
@@ -185,18 +196,27 @@ END $$;
 -- forgotten tasks is lost, so the old tasks that it may have sent are parked:
 -- all of its paid kinds that no mark tells of.  That another host leases one
 -- says nothing: the lease may be as old as the copy, and lost since.
+-- Nobody can have sent a task whose ordered time is still ahead, or its dependents.
 CREATE OR REPLACE FUNCTION payonce.park_waived(p_host payonce.host,
-    p_max_task_id bigint, p_detail text) RETURNS bigint
+    p_history payonce.incarnation, p_detail text) RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
 	v_now	timestamptz := clock_timestamp();
 	v_ids	bigint[];
+	v_known_until	timestamptz;
 BEGIN
+	-- A task that a budget or a retry has deferred has a reason.
+	WITH RECURSIVE scheduled(id) AS (
+		SELECT t.id FROM payonce.generation_task t
+		 WHERE t.status IN ('WAITING', 'PENDING') AND t.run_at > v_now AND t.reason IS NULL
+		UNION
+		SELECT d.child FROM scheduled p JOIN payonce.task_dep d ON d.parent = p.id)
 	SELECT array_agg(s.id) INTO v_ids FROM (
 		SELECT t.id FROM payonce.generation_task t
-		 WHERE t.id <= p_max_task_id AND t.submit_started_at IS NULL
+		 WHERE t.id <= p_history.max_task_id AND t.submit_started_at IS NULL
+		   AND NOT EXISTS (SELECT FROM scheduled n WHERE n.id = t.id)
 		   AND t.status IN ('WAITING', 'PENDING', 'RUNNING')
 		   AND (p_host.kinds = '{}' OR p_host.kinds ? t.kind)
 		   AND NOT EXISTS (SELECT 1 FROM payonce.host h
@@ -224,6 +244,15 @@ BEGIN
 	       decided_by = NULL, due = true, lease_owner = NULL,
 	       lease_expires_at = NULL, updated_at = v_now
 	 WHERE t.id = ANY (v_ids);
+	-- sent_at() is then the earliest possible time.  The database has the host's marks up
+	-- to its last heartbeat before the loss.
+	IF p_host.seen_at < p_history.noted_at THEN
+		v_known_until := p_host.seen_at;
+	END IF;
+	INSERT INTO payonce.restored_mark (task_id, attempt, sent_at)
+	SELECT t.id, t.attempt, greatest(t.created_at, v_known_until)
+	  FROM payonce.generation_task t WHERE t.id = ANY (v_ids)
+	    ON CONFLICT DO NOTHING;
 	RETURN coalesce(cardinality(v_ids), 0);
 END $$;
 
@@ -319,12 +348,14 @@ BEGIN
 		    USING ERRCODE = 'object_not_in_prerequisite_state';
 	END IF;
 	IF v_is_awaited AND NOT coalesce(waive.unsent, false) THEN
-		v_parked := payonce.park_waived(v_host, v.max_task_id, format(
+		v_parked := payonce.park_waived(v_host, v, format(
 		    'host %s may have sent it before it was lost with its '
 		    'receipts (%s)', waive.host, waive.note));
 	END IF;
+	-- If a loss is still undetected, nothing was parked, so its barrier must await the host.
 	UPDATE payonce.host h
-	   SET waived = v.id, waived_by = waive.actor,
+	   SET waived = CASE WHEN v_is_awaited OR payonce.is_history_checked(v) THEN v.id END,
+	       waived_by = waive.actor,
 	       waived_note = waive.note, waived_at = clock_timestamp(),
 	       left_at = CASE WHEN v_is_silent THEN h.seen_at ELSE h.left_at END
 	 WHERE h.owner = waive.host;

@@ -136,12 +136,9 @@ BEGIN
 	IF NOT payonce.host_left(p_host, p_pid) THEN
 		RETURN 'another process uses its name';
 	END IF;
-	IF NOT EXISTS (SELECT FROM payonce.host h, (SELECT *
-		FROM payonce.incarnation ORDER BY n DESC LIMIT 1) i
-	    WHERE h.owner = p_host AND h.incarnation = i.id
-	      AND h.beacon >= p_beacon
-	      AND (i.system_id, i.timeline, i.place) = (payonce.server_system(),
-		payonce.server_timeline(), payonce.server_place())) THEN
+	IF NOT EXISTS (SELECT FROM payonce.host h JOIN payonce.incarnation i ON i.id = h.incarnation
+	    WHERE h.owner = p_host AND i.n = (SELECT max(o.n) FROM payonce.incarnation o)
+	      AND h.beacon >= p_beacon AND payonce.is_same_server(i)) THEN
 		RETURN 'the database has just failed over or was restored';
 	END IF;
 	-- Gateway calls only prefer this host.

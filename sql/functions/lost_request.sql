@@ -22,7 +22,8 @@ BEGIN
 	IF t.lookup_until IS NOT NULL THEN
 		RETURN true;
 	END IF;
-	IF t.own_id IS NULL OR NOT payonce.has_restored_mark(t) THEN
+	-- A waived host may have sent it under another id than the row has.
+	IF t.own_id IS NULL OR t.reason = 'host_waived' OR NOT payonce.has_restored_mark(t) THEN
 		RETURN false;
 	END IF;
 	RETURN NOT EXISTS (SELECT FROM payonce.call c WHERE c.task_id = t.id);

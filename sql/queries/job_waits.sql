@@ -28,9 +28,9 @@ SELECT *, bool_or(rank = 0) OVER () AS is_held,
 	SELECT 3, count(*), 'the failover barrier',
 	       'the database has failed over, and hosts are applying their '
 	       'receipts; see payonce status'
-	  FROM (SELECT * FROM payonce.incarnation ORDER BY n DESC LIMIT 1) i
-	  JOIN payonce.generation_task g ON i.lifted_at IS NULL AND g.job_id = $1
-	   AND g.status = 'PENDING' AND payonce.is_barred(g, i.max_task_id)
+	  FROM payonce.barrier b
+	  JOIN payonce.generation_task g ON g.job_id = $1
+	   AND g.status = 'PENDING' AND payonce.is_barred(g, b.max_task_id)
 	UNION ALL
 	SELECT 4, count(*), CASE WHEN bool_and(wait_cause = 'trial')
 		    THEN 'the model''s first bill' ELSE 'the budget' END,

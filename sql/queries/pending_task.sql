@@ -13,7 +13,7 @@ SELECT t.id, t.kind, t.due, t.files_host,
         WHERE @HOST_IS_ALIVE@ AND kinds ? t.kind) AS is_served,
     (SELECT max(p.left_s) FROM payonce.pause_status p WHERE p.kind = t.kind) AS pause_s,
     EXISTS (
-        SELECT FROM payonce.awaited a
-        WHERE payonce.is_barred(t, a.max_task_id)) AS is_barred
+        SELECT FROM payonce.barrier b
+        WHERE payonce.is_barred(t, b.max_task_id)) AS is_barred
 FROM payonce.generation_task t
 WHERE t.id = $1::bigint AND (t.status = 'PENDING') IS TRUE

@@ -1,5 +1,5 @@
 -- Those of the tasks $1 that are parked and can be searched for at the provider.
-SELECT id, provider, model, own_id, attempt, payonce.call_origin(id) AS origin,
+SELECT id, provider, model, own_id, attempt, reason, payonce.call_origin(id) AS origin,
        s.known::text AS input,
        (extract(epoch FROM payonce.sent_at(t)) * 1000000)::bigint AS marked_us
   FROM payonce.generation_task t, payonce.search_input(t) s(known)

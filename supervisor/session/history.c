@@ -199,9 +199,9 @@ history_enter(struct super *super)
 	struct db_call *c = db_call_new("enter", "select incarnation, why, "
 	    "is_new, is_applied, max_task_id, is_too_old, "
 	    "payonce.installation() "
-	    "from payonce.enter($1, $2, $3, $4, $5, $6, $7, $8, $9, $10), "
-	    "payonce.configure($11, $12) "
-	    "where (select payonce.installation() <> $13) is not true");
+	    "from payonce.enter($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11), "
+	    "payonce.configure($12, $13) "
+	    "where (select payonce.installation() <> $14) is not true");
 	char id[INSTALLATION_ID_SIZE];
 	int64_t since = 0;
 	int err = receipt_kept_since(super->conf->state_dir, &since);
@@ -221,6 +221,7 @@ history_enter(struct super *super)
 	db_call_add_i64(c, super->conf->receipt_retention_s);
 	db_call_add_bool(c, h->is_behind);
 	db_call_add_i64(c, since);
+	db_call_add_bool(c, super->conf->has_lossless_failover);
 	rules_add(super, c);
 	super->session.has_new_rules = false;
 	db_call_add_text(c, installation_read(super->conf->state_dir, id));
@@ -307,13 +308,17 @@ static void
 history_explain(struct super *super, bool is_new, const char *why)
 {
 	const struct history *h = &super->history;
+	const char *although = "";
 
+	if (super->conf->has_lossless_failover)
+		although = ", although lossless_failover is set; unless you "
+		    "have restored it, check that its standby is synchronous";
 	if (!is_new && !h->is_told && h->known != NULL &&
 	    strcmp(h->known, h->incarnation) != 0)
 		log_warnx("another host has detected that the database may "
 		    "have lost commits (%s): applying all receipts before "
-		    "claiming",
-		    why);
+		    "claiming%s",
+		    why, although);
 	else if (!is_new)
 		return;
 	else if (strcmp(why, "first") == 0)
@@ -322,10 +327,12 @@ history_explain(struct super *super, bool is_new, const char *why)
 	else if (strcmp(why, "timeline") == 0 ||
 	    strcmp(why, "system") == 0 || strcmp(why, "restored") == 0)
 		log_warnx("the database has changed (%s) and may have lost "
-		    "commits: applying all receipts before claiming", why);
+		    "commits: applying all receipts before claiming%s", why,
+		    although);
 	else
 		log_warnx("the database has lost commits that this host saw (a "
-		    "restored copy?): applying all receipts before claiming");
+		    "restored copy?): applying all receipts before claiming%s",
+		    although);
 }
 
 /* Receipts of which age may know what the database has forgotten. */

@@ -24,9 +24,10 @@
 #define RETRY_MS	1000
 #define REFUSED_MS	60000	/* before the same is told again */
 #define REFUSAL_MAX	1024	/* a longer path is cut */
-#define SETTINGS_OF	"select system_id, timeline, schema_version, "	\
-	"coalesce(to_jsonb(s) ->> 'serves_from', '1'), problem, "	\
-	"current_setting('transaction_read_only')::boolean from payonce."
+#define SETTINGS_OF(problem)	"select system_id, timeline, "		\
+	"schema_version, coalesce(to_jsonb(s) ->> 'serves_from', '1'), " \
+	problem ", current_setting('transaction_read_only')::boolean "	\
+	"from payonce."
 
 static const char *const state_names[] = {
 	[SESSION_NEW] = "new",
@@ -104,6 +105,23 @@ session_done(struct super *super)
 	mem_free(super->session.refusal);
 }
 
+/* Release 6937d36 has no serves_from, and must still tell its age. */
+static struct db_call *
+settings_call(const struct conf *conf)
+{
+	struct db_call *c = NULL;
+
+	if (!conf->has_lossless_failover)
+		return db_call_new("settings", conf->has_durable_storage ?
+		    SETTINGS_OF("problem") "settings_for(true) s" :
+		    SETTINGS_OF("problem") "settings() s");
+	c = db_call_new("settings",
+	    SETTINGS_OF("coalesce(problem, payonce.lossless_problem())")
+	    "settings_for($1) s");
+	db_call_add_bool(c, conf->has_durable_storage);
+	return c;
+}
+
 /*
  * After a refusal the connections are made anew first: a server tells a role's
  * settings at the connect, so that ALTER ROLE, which may have mended what was
@@ -119,9 +137,7 @@ session_look(struct super *super)
 		db_renew(super->db);
 		return;
 	}
-	/* Release 6937d36 has no serves_from, and must still tell its age. */
-	c = db_call_new("settings", super->conf->has_durable_storage ?
-	    SETTINGS_OF "settings_for(true) s" : SETTINGS_OF "settings() s");
+	c = settings_call(super->conf);
 	s->is_asking = db_call_send(super->db, &c, session_on_settings,
 	    NULL) == 0;
 	s->is_fresh = false;

@@ -73,6 +73,31 @@ tests:
       - expr: ALERTS
         eval_time: 20m
 
+  - name: a stopped host is awaited after a switchover, and the other only for a moment
+    interval: 1m
+    input_series:
+      - series: payonce_hosts_alive
+        values: 1x30
+      - series: payonce_barrier_seconds
+        values: 0+60x30
+      - series: payonce_host_awaited{host="stopped"}
+        values: 1x30
+      - series: payonce_host_awaited{host="running"}
+        values: 1 1 stale
+      - series: payonce_oldest_pending_seconds{kind="image"}
+        values: 0+60x30
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+      - expr: count by (alertname, host) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: &awaited
+          - labels: '{alertname="PayonceHostAwaited", host="stopped"}'
+            value: 1
+      - expr: count by (alertname, host) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: *awaited
+
   - name: no numbers at all
     interval: 1m
     input_series: []
