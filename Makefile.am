@@ -63,6 +63,7 @@ include cli/local.mk
 include preload/local.mk
 include mock/local.mk
 include etc/local.mk
+include clients/local.mk
 include debian/local.mk
 include bundle/local.mk
 include container/local.mk

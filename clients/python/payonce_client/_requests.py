@@ -1,0 +1,131 @@
+"""What both classes share below the operations: building a request, reading an error, and backoff."""
+
+import contextlib
+import dataclasses
+import math
+import random
+import re
+import time
+from collections.abc import AsyncIterable, Callable, Iterable, Iterator
+from typing import Any, Generic, Literal, TypeVar
+
+import httpx
+
+from ._errors import _BY_TYPE, PayonceError, UnavailableError
+
+# 502 and 504 come from a proxy that has lost the gateway's response.
+UNAVAILABLE = 502, 503, 504
+FILE_HEADERS = "accept-ranges content-disposition content-length content-range content-type etag x-content-type-options"
+# Each wait holds a connection, and an order must not queue behind them.
+LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=20)
+
+Transport = TypeVar("Transport", httpx.HTTPTransport, httpx.AsyncHTTPTransport)
+
+
+@dataclasses.dataclass
+class Call:
+    method: str
+    path: str
+    # "limited" is for retry_for seconds.
+    repeat: Literal["never", "limited", "forever"] = "limited"
+    query: dict[str, Any] = dataclasses.field(default_factory=dict)
+    headers: dict[str, str] = dataclasses.field(default_factory=dict)
+    # It gives each attempt its body: bytes, or an iterator of them.
+    open_body: Callable[[], Any] = lambda: None
+    # With these statuses the result is the open response, instead of its JSON.
+    streams: tuple[int, ...] = ()
+    extra_seconds: float = 0
+    # The time.monotonic() at which a wait gives up.
+    deadline: float = math.inf
+
+    def seconds_left(self) -> float:
+        left = self.deadline - time.monotonic()
+        if left <= 0:
+            raise TimeoutError("The wait has timed out. Nothing was canceled.")
+        return left
+
+
+class Client(Generic[Transport]):
+    _transport_class: type[Transport]
+
+    def __init__(self, url: str, key: str, *, timeout: float = 60, retry_for: float = 60) -> None:
+        """A response counts as lost after `timeout` seconds of silence. A request is repeated for `retry_for`."""
+        if not re.fullmatch(r"https?://[^/@?#\s]+(/[^?#\s]*)?", url):
+            raise ValueError("url must be the gateway's address without a login, such as http://127.0.0.1:8790")
+        # httpx would quote an invalid header in its error.
+        if not re.fullmatch(r"[!-~]+", key.strip()):
+            raise ValueError("key must be the client's key, as `payonce gateway --add` has printed it")
+        self._base = url.rstrip("/") + "/payonce/v1"
+        self._key = key.strip()
+        self._timeout = timeout
+        self._retry_for = retry_for
+        # A bare transport follows no redirect and uses no proxy, so the key reaches only the gateway.
+        self._http: Transport = self._transport_class(limits=LIMITS)
+
+    def _request(self, call: Call, body: bytes | Iterable[bytes] | AsyncIterable[bytes] | None) -> httpx.Request:
+        timeout = httpx.Timeout(min(self._timeout + call.extra_seconds, call.seconds_left()))
+        return httpx.Request(
+            call.method,
+            self._base + call.path,
+            params={name: value for name, value in call.query.items() if value is not None},
+            headers=call.headers | {"authorization": f"Bearer {self._key}", "accept-encoding": "identity"},
+            content=body,
+            extensions={"timeout": timeout.as_dict()},
+        )
+
+    def _pauses(self, call: Call) -> Callable[[UnavailableError], float]:
+        """Returns a function that gives the pause after each failure, or raises it if the call is over."""
+        backoff, give_up_at = 0.125, math.inf
+
+        def pause_after(error: UnavailableError) -> float:
+            nonlocal backoff, give_up_at
+            backoff = min(2 * backoff, 5)
+            give_up_at = min(give_up_at, time.monotonic() + self._retry_for)
+            # The jitter keeps clients that failed together from returning together.
+            pause = error.retry_after + backoff * random.uniform(0.5, 1)
+            if call.repeat == "never" or (call.repeat == "limited" and time.monotonic() + pause > give_up_at):
+                raise error
+            return min(pause, call.seconds_left())
+
+        return pause_after
+
+
+class File:
+    def __init__(self, response: httpx.Response) -> None:
+        self._response = response
+        self.status = response.status_code
+        self.headers = {name: response.headers[name] for name in FILE_HEADERS.split() if name in response.headers}
+
+
+@contextlib.contextmanager
+def network_errors() -> Iterator[None]:
+    """httpx's own errors are hidden, since they hold the request with its key."""
+    try:
+        yield
+    except httpx.RequestError as error:
+        raise UnavailableError(f"No whole response from the gateway: {error!r}") from None
+
+
+def json_of(response: httpx.Response) -> object:
+    if not response.is_success:
+        raise error_of(response)
+    try:
+        return response.json()
+    except ValueError:
+        raise PayonceError("The response is not JSON. Is the client's url that of payonce's gateway?") from None
+
+
+def error_of(response: httpx.Response) -> PayonceError:
+    """Only a problem's text is quoted, since a proxy's error page may repeat the request's headers."""
+    status = response.status_code
+    kind, detail = None, f"HTTP {status}, but not from payonce's API"
+    with contextlib.suppress(ValueError, LookupError, TypeError):
+        problem = response.json()
+        if str(problem["type"]).startswith("urn:payonce:"):
+            kind, detail = problem["type"], problem["detail"]
+    if status not in UNAVAILABLE:
+        return _BY_TYPE.get(kind, PayonceError)(detail, kind, status)
+    error = UnavailableError(detail, kind, status)
+    if re.fullmatch(r"[0-9]{1,5}", seconds := response.headers.get("retry-after", "")):
+        error.retry_after = int(seconds)
+    return error

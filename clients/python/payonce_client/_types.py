@@ -1,0 +1,249 @@
+"""The schemas of doc/openapi.json. tests/application/t_client_types.py compares the two."""
+
+import os
+from collections.abc import AsyncIterable, Iterable
+from typing import IO, Any, Literal, NotRequired, Protocol, TypedDict
+
+__all__ = [
+    "BudgetEvent",
+    "BudgetEventData",
+    "Cancellation",
+    "Erasure",
+    "Estimate",
+    "Job",
+    "JobEvent",
+    "JobEventData",
+    "JobResult",
+    "KindEvent",
+    "KindEventData",
+    "ListOptions",
+    "NewJob",
+    "NewTask",
+    "Reference",
+    "RemainingTask",
+    "Step",
+    "Task",
+    "TaskEvent",
+    "TaskEventData",
+    "TaskFile",
+    "TaskStatus",
+    "TaskSummary",
+    "UploadSource",
+    "WebhookEvent",
+    "WebhookHeaders",
+]
+
+TaskStatus = Literal["WAITING", "PENDING", "RUNNING", "SUBMITTED", "SUCCEEDED", "FAILED", "CANCELED", "OUTCOME_UNKNOWN"]
+
+
+class TaskFile(TypedDict):
+    # It needs the client's key, and may name public_url. Use download() or serve_file().
+    url: str
+    type: str | None
+    bytes: int | None
+    sha256: str | None
+    name: str | None
+    # Its unsigned address in the object store.
+    store_url: str | None
+    # A safety filter has replaced this picture.
+    blacked_out: bool
+
+
+class TaskSummary(TypedDict):
+    """A task without its result, as in a job or a list."""
+
+    id: int
+    url: str
+    kind: str
+    model: str | None
+    # OUTCOME_UNKNOWN means parked: it may have been billed, and waits for a person.
+    status: TaskStatus
+    reason: str | None
+    detail: str | None
+    customer: str | None
+    job_id: int | None
+    step: str | None
+    progress: float | None
+    progress_note: str | None
+    left_s: int | None
+    explanation: str | None
+    retried_as: int | None
+    cost_estimated: float | None
+    cost_actual: float | None
+    currency: str | None
+    created_at: str
+    finished_at: str | None
+    files: list[TaskFile]
+
+
+class Task(TaskSummary):
+    # The provider's response, or None if there is none.
+    output: Any
+    # The provider's refusal, or None.
+    error: Any
+
+
+class Cancellation(TaskSummary):
+    cancel: Literal["canceled", "requested", "too_late", "ended"]
+
+
+class Job(TypedDict):
+    id: int
+    url: str
+    status: Literal["RUNNING", "SUCCEEDED", "FAILED", "CANCELED", "OUTCOME_UNKNOWN"]
+    warnings: NotRequired[list[str]]
+    tasks: list[TaskSummary]
+
+
+class JobResult(TypedDict):
+    """A job with each task's output."""
+
+    id: int
+    url: str
+    status: Literal["RUNNING", "SUCCEEDED", "FAILED", "CANCELED", "OUTCOME_UNKNOWN"]
+    warnings: NotRequired[list[str]]
+    tasks: list[Task]
+    # The same tasks, by the names of their steps.
+    steps: dict[str, Task]
+
+
+class NewTask(TypedDict):
+    kind: str
+    input: dict[str, Any]
+    model: NotRequired[str | None]
+    priority: NotRequired[int | None]
+    run_at: NotRequired[str | None]
+    job_id: NotRequired[int | None]
+    after: NotRequired[list[int] | None]
+    customer: NotRequired[str | None]
+
+
+Step = TypedDict(
+    "Step",
+    {
+        "kind": str,
+        # Any value in it may be a Reference.
+        "input": NotRequired[dict[str, Any]],
+        "model": NotRequired[str | None],
+        "priority": NotRequired[int],
+        "after": NotRequired[list[str]],
+        # Under the same key, another value buys this step and its dependents again.
+        "try": NotRequired[Any],
+    },
+)
+
+
+class NewJob(TypedDict):
+    steps: dict[str, Step]
+    customer: NotRequired[str | None]
+
+
+Reference = TypedDict(
+    "Reference",
+    {
+        # A step's name, or what upload() has returned.
+        "from": str,
+        "as": Literal["url", "file", "base64", "upload", "answer", "text", "value", "auto"],
+        "index": NotRequired[int],
+        "at": NotRequired[str],
+    },
+)
+
+
+class Estimate(TypedDict):
+    cost: float | None
+    currency: str | None
+    based_on: str | None
+    warnings: NotRequired[list[str]]
+
+
+class RemainingTask(TypedDict):
+    task_id: int
+    reason: Literal["scheduled", "parked", "new", "sql_order", "batch"]
+    detail: str
+
+
+class Erasure(TypedDict):
+    customer: str
+    remaining: list[RemainingTask]
+    held_attachments: list[str]
+
+
+class TaskEventData(TypedDict):
+    id: int
+    kind: str
+    model: str | None
+    status: Literal["SUCCEEDED", "FAILED", "CANCELED", "OUTCOME_UNKNOWN"]
+    reason: str | None
+    customer: str | None
+    job_id: int | None
+    step: str | None
+    dedupe_key: str | None
+    idempotency_key: str | None
+    blacked_out: bool
+    cost_actual: float | None
+    currency: str | None
+
+
+class TaskEvent(TypedDict):
+    type: Literal["task.succeeded", "task.failed", "task.canceled", "task.parked"]
+    timestamp: str
+    data: TaskEventData
+
+
+class JobEventData(TypedDict):
+    id: int
+    customer: str | None
+    dedupe_key: str | None
+    idempotency_key: str | None
+    status: Literal["SUCCEEDED", "FAILED", "CANCELED"]
+    succeeded: int
+    failed: int
+    canceled: int
+    blacked_out: int
+
+
+class JobEvent(TypedDict):
+    type: Literal["job.ended"]
+    timestamp: str
+    data: JobEventData
+
+
+class KindEventData(TypedDict):
+    kind: str
+    reason: str
+    detail: str | None
+
+
+class KindEvent(TypedDict):
+    type: Literal["kind.held"]
+    timestamp: str
+    data: KindEventData
+
+
+class BudgetEventData(TypedDict):
+    budget: str
+    customer: str | None
+    step: Literal["soft", "80 %", "100 %"]
+
+
+class BudgetEvent(TypedDict):
+    type: Literal["budget.threshold"]
+    timestamp: str
+    data: BudgetEventData
+
+
+class ListOptions(TypedDict, total=False):
+    status: TaskStatus
+    kind: str
+    job_id: int
+
+
+WebhookEvent = TaskEvent | JobEvent | KindEvent | BudgetEvent
+
+
+class WebhookHeaders(Protocol):
+    def items(self) -> Iterable[tuple[str, str]]: ...
+
+
+UploadSource = bytes | bytearray | memoryview | os.PathLike[str] | IO[bytes] | Iterable[bytes] | AsyncIterable[bytes]
