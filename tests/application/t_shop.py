@@ -3,47 +3,38 @@
 Under root, the guide's code runs as a user who cannot read the service's directory.
 """
 
-import ast
 import base64
 import os
 import re
 import subprocess
 import unittest
 
-from harness import installation, postgres, processes, testcase
+from harness import installation, postgres, processes, task_clients, testcase
 from harness.processes import wait
 from harness.testcase import TestCase
 from mocks.photo_vendor import PhotoVendor
 from mocks.server import Scripted
 
-SECRET = "whsec_" + base64.b64encode(b"s" * 32).decode()
 PNG = b"\x89PNG\r\n\x1a\n"
-# Evaluates each line of its input among the guide's functions.
-DRIVER = """
-import io, sys
-def watch(*arguments):
-    status, headers, file = play(*arguments)
-    return status, headers.get("Content-Range"), file.read()
-for line in sys.stdin:
-    try:
-        print(repr(eval(line)), flush=True)
-    except OSError as error:
-        print(repr(getattr(error, "code", type(error).__name__)), flush=True)
-"""
-
-
-def blocks(language):
-    guide = (installation.SOURCES / "doc/API.md").read_text()
-    return "\n".join(re.findall(f"(?s)```{language}\n(.*?)```", guide))
-
-
-def evaluate(expression):
-    print(expression, file=application.stdin, flush=True)
-    return ast.literal_eval(application.stdout.readline())
 
 
 def shop(function, *arguments):
-    return evaluate(f"{function}(*{arguments!r})")
+    return application.call(f"shop_{function}", *arguments)
+
+
+def order(customer, order_id, photo, style):
+    """Returns the job's id, by a repeat of the order."""
+    shop("buy", order_id, customer, photo, style)
+    return application.call("create_job", order_id, {"customer": customer, "steps": shop("plan", photo, style)})["id"]
+
+
+def tasks(job):
+    return {task["step"]: task for task in application.call("get_job", job)["tasks"]}
+
+
+def watch(customer, job, step, *byte_range):
+    response = shop("play", customer, tasks(job)[step]["id"], *byte_range)
+    return response["status"], response["headers"].get("content-range"), response["body"]
 
 
 def bucket(name="", *words):
@@ -75,7 +66,7 @@ def delivery(order_id):
 
 
 def buy(customer, order_id, photo, style):
-    job = shop("order", customer, order_id, photo, style)
+    job = order(customer, order_id, photo, style)
     delivery(order_id)
     return job
 
@@ -84,66 +75,72 @@ class Shop(TestCase):
     def test_from_upload_to_erasure(self):
         ann = "Ann/Müller + co?"
         own, shared = PNG + b"HER-OWN-PHOTO" * 100000, PNG + b"GROUP-PHOTO" * 9
-        photo = evaluate(f"upload({ann!r}, io.BytesIO({own!r}), 'image/png')")
-        shop("upload", ann, b"HER-OWN-VIDEO" * 9, "video/webm;codecs=vp8,opus")
-        group = shop("upload", ann, shared, "image/png")
-        self.assertEqual(shop("upload", "bob", shared, "image/png"), group)
-        self.assertGreater(shop("price", photo, "an office"), 1)
+        photo = shop("upload", ann, own)
+        application.call("upload", b"HER-OWN-VIDEO" * 9, customer=ann, type="video/webm;codecs=vp8,opus")
+        group = shop("upload", ann, shared)
+        self.assertEqual(shop("upload", "bob", shared), group)
+        self.assertGreater(shop("price", photo, "an office")["cost"], 1)
 
         job = buy(ann, "first", photo, "HER-OWN-WORDS")
-        self.assertEqual(shop("order", ann, "first", photo, "HER-OWN-WORDS"), job)
+        self.assertEqual(order(ann, "first", photo, "HER-OWN-WORDS"), job)
         headers, body = delivery("first")
-        self.assertEqual(shop("receive", headers, body), ("first", ["portrait", "clip"]))
-        self.assertEqual(shop("receive", headers, body + b" "), "PermissionError")
+        shop("receive", headers, body)
+        self.assertEqual(list(application.settled("first")), ["portrait", "clip"])
+        self.assertEqual(application.failure("shop_receive", headers, body + b" ").error, "InvalidSignatureError")
         clip = own + b"HER-OWN-WORDSa smile"
-        self.assertTrue(shop("watch", ann, job, "clip") == (200, None, clip))
-        self.assertEqual(shop("watch", ann, job, "clip", "bytes=1-3"), (206, f"bytes 1-3/{len(clip)}", b"PNG"))
-        self.assertEqual(shop("watch", ann, job, "clip", "bytes=99999999-")[0], 416)
-        self.assertEqual(shop("watch", "bob", job, "clip"), "FileNotFoundError")
+        self.assertTrue(watch(ann, job, "clip") == (200, None, clip))
+        self.assertEqual(watch(ann, job, "clip", "bytes=1-3"), (206, f"bytes 1-3/{len(clip)}", b"PNG"))
+        self.assertEqual(watch(ann, job, "clip", "bytes=99999999-")[0], 416)
+        self.assertEqual(watch("bob", job, "clip")[0], 404)
         if os.getuid() == 0:
-            self.assertEqual(shop("os.listdir", f"{host.dir}/state/artifacts"), "PermissionError")
+            on_disk = {"source": "path", "path": str(next(host.dir.glob("state/artifacts/*/0.png")))}
+            self.assertEqual(application.failure("upload", on_disk).error, "PermissionError")
+        stored = tasks(job)["clip"]["files"][0]["store_url"]
+        self.assertTrue(bucket(stored.removeprefix(f"{STORE}/")).stdout == clip)
 
         black = buy(ann, "black", group, "unsafe HER-OWN-WORDS")
-        self.assertEqual(shop("receive", *delivery("black")), ("black", []))
-        self.assertEqual(shop("tasks", black)["portrait"]["status"], "SUCCEEDED")
+        shop("receive", *delivery("black"))
+        self.assertEqual(application.settled("black"), {})
+        self.assertEqual(tasks(black)["portrait"]["status"], "SUCCEEDED")
         bobs = buy("bob", "bobs", group, "a beach")
-        late = self.wait_in_the_queue(shop("order", ann, "late", photo, "slow HER-OWN-WORDS"))
+        late = self.wait_in_the_queue(order(ann, "late", photo, "slow HER-OWN-WORDS"))
 
         self.assertEqual(places_with("HER-OWN"), {"database", "disk", "bucket"})
         bought = len(vendor.bought)
         site.db.execute("REVOKE payonce_operator, payonce_app FROM service")
-        self.assertEqual([(t["task_id"], t["reason"]) for t in shop("erase", ann)], [(t, "scheduled") for t in late])
+        remaining = shop("erase", ann)["remaining"]
+        self.assertEqual([(t["task_id"], t["reason"]) for t in remaining], [(t, "scheduled") for t in late])
         vendor.slow_status = {"status": "COMPLETED"}
         wait(lambda: not site.db.rows("SELECT FROM payonce.erasure UNION SELECT FROM payonce.purge_object"))
         wait(lambda: not places_with("HER-OWN"), "her bytes to disappear")
         site.db.execute("GRANT payonce_operator, payonce_app TO service")
-        self.assertEqual(shop("erase", ann), [])
-        self.assertEqual(shop("call", "GET", f"/tasks/{late[0]}")["cost_actual"], 0.04)
-        self.assertEqual(shop("order", ann, "first", photo, "HER-OWN-WORDS"), job)
-        self.assertEqual(shop("watch", ann, job, "clip"), "FileNotFoundError")
+        self.assertEqual(shop("erase", ann)["remaining"], [])
+        self.assertEqual(application.call("get_task", late[0])["cost_actual"], 0.04)
+        self.assertEqual(order(ann, "first", photo, "HER-OWN-WORDS"), job)
+        self.assertEqual(watch(ann, job, "clip")[0], 404)
         self.assertEqual(len(vendor.bought), bought)
 
         for whole in bobs, buy("bob", "more", group, "a beach"):
-            self.assertEqual(shop("watch", "bob", whole, "portrait")[2], shared + b"a beach")
+            self.assertEqual(watch("bob", whole, "portrait")[2], shared + b"a beach")
         self.assertEqual(places_with("GROUP-PHOTO"), {"database", "disk", "bucket"})
         self.assertIn("holds the file: 1", host.payonce("purge", "--customer", "bob", "--store")[1])
         wait(lambda: not places_with("GROUP-PHOTO"), "the shared photo to disappear")
 
     def wait_in_the_queue(self, job):
-        ids = [task["id"] for task in shop("tasks", job).values()]
-        wait(lambda: shop("tasks", job)["portrait"]["progress_note"] == "number 7 in the provider's queue")
+        ids = [task["id"] for task in tasks(job).values()]
+        wait(lambda: tasks(job)["portrait"]["progress_note"] == "number 7 in the provider's queue")
         version = f"SELECT xmin FROM payonce.generation_task WHERE id = {ids[0]}"
         written, polls = site.db.text(version), vendor.slow_polls
         wait(lambda: vendor.slow_polls > polls + 3)
         self.assertEqual(site.db.text(version), written)
         vendor.slow_status = {"status": "IN_PROGRESS"}
-        wait(lambda: shop("tasks", job)["portrait"]["progress_note"] == "in progress at the provider")
+        wait(lambda: tasks(job)["portrait"]["progress_note"] == "in progress at the provider")
         self.assertEqual(site.db.rows("SELECT FROM payonce.task_event WHERE reason = 'note'"), [])
         return ids
 
     def test_purge_under_a_new_prefix(self):
-        job = buy("cy", "moved", shop("upload", "cy", PNG + b"MOVED", "image/png"), "a park")
-        first, second = (task["id"] for task in shop("tasks", job).values())
+        job = buy("cy", "moved", shop("upload", "cy", PNG + b"MOVED"), "a park")
+        first, second = (task["id"] for task in tasks(job).values())
         # This host has the former URL, and would delete the objects.
         host.kill()
         self.addCleanup(start_host, host)
@@ -163,8 +160,8 @@ class Shop(TestCase):
             moved.payonce("purge", "--task", second, "--store")
 
     def test_purge_cannot_tell_a_new_address_from_a_copy(self):
-        job = buy("ed", "renamed", shop("upload", "ed", PNG + b"RENAMED", "image/png"), "a park")
-        copied, renamed = (task["id"] for task in shop("tasks", job).values())
+        job = buy("ed", "renamed", shop("upload", "ed", PNG + b"RENAMED"), "a park")
+        copied, renamed = (task["id"] for task in tasks(job).values())
         host.kill()
         self.addCleanup(start_host, host)
 
@@ -193,7 +190,7 @@ class Shop(TestCase):
         return moved
 
     def test_purge_of_a_customer_with_only_an_upload(self):
-        shop("upload", "di", b"NEVER-ORDERED", "image/png")
+        shop("upload", "di", b"NEVER-ORDERED")
         host.payonce("purge", "--customer", "di", "--dry-run")
         self.assertEqual(places_with("NEVER-ORDERED"), {"database"})
         host.payonce("purge", "--customer", "di")
@@ -221,9 +218,9 @@ def start_service():
     (site.top / "providers/fal.conf").write_text((installation.SOURCES / "etc/providers.d/fal.conf").read_text())
     service = installation.Host(site, "service")
     site.hosts.append(service)
-    for name, text in ("fal", "key"), ("store", "root:password"), ("webhook-shop", SECRET):
+    for name, text in ("fal", "key"), ("store", "root:password"), ("webhook-shop", task_clients.WEBHOOK_SECRET):
         service.write_secret(name, text)
-    service.configure(vendor.settings() + blocks("conf").replace("https://shop.example", hooks.url))
+    service.configure(vendor.settings() + re.sub(r"https://\w+\.example", hooks.url, task_clients.guide("conf")))
     service.dir.chmod(0o700)
     wait(lambda: bucket("", "-X", "PUT").returncode == 0, "MinIO")
     start_host(service)
@@ -231,18 +228,12 @@ def start_service():
 
 
 def start_application():
-    environment = processes.ENVIRONMENT | {
-        "PAYONCE_URL": f"http://127.0.0.1:{host.port}",
-        "PAYONCE_KEY": site.keys["shop"],
-        "PAYONCE_WEBHOOK_SECRET": SECRET,
-    }
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-    user = processes.ordinary("daemon")
-    return processes.start("/usr/bin/python3", "-c", blocks("python") + DRIVER, user=user, env=environment, **pipes)
+    url = f"http://127.0.0.1:{host.port}"
+    return task_clients.Application("python", url, site.keys["shop"], user=processes.ordinary("daemon"))
 
 
 if __name__ == "__main__":
-    testcase.need_programs("minio")
+    testcase.need_programs("minio", "git")
     STORE = f"http://127.0.0.1:{processes.free_port()}/files"
     start_store()
     vendor, hooks = PhotoVendor(), Scripted(lambda _: (200, {}, ""))

@@ -89,6 +89,7 @@ EXTRA_DIST += \
 	tests/lib/harness/sandbox.py \
 	tests/lib/harness/sdk.py \
 	tests/lib/harness/takes_rig.py \
+	tests/lib/harness/task_clients.py \
 	tests/lib/harness/testcase.py \
 	tests/lib/harness/text_rig.py \
 	tests/lib/harness/tutorial.py \

@@ -1,0 +1,260 @@
+"""What the clients send, repeat and raise, against a scripted gateway.  Each case runs in each runtime."""
+
+import functools
+import json
+import subprocess
+import time
+import unittest
+import urllib.parse
+
+from harness import task_clients, testcase
+from harness.task_clients import WEBHOOK_SECRET
+from mocks.server import Handler, Request, Scripted, Server
+
+KEY = "pk-NEVER-SHOWN"
+FOX = {"kind": "image", "input": {"prompt": "a fox"}}
+TASK = {"id": 7, "status": "SUCCEEDED", "step": None, "customer": "ann", "files": [], "output": None}
+AWKWARD = " /?#%&=+'\"\\\r\nü🎬 "
+LOST, SILENT = "the connection closes", "no response comes"
+
+
+def ok(value):
+    return 200, {}, value
+
+
+def problem(status, code, **headers):
+    return status, headers, {"type": f"urn:payonce:{code}", "title": code, "status": status, "detail": "the reason"}
+
+
+class GatewayHandler(Handler):
+    def body(self):
+        if "chunked" not in self.headers.get("Transfer-Encoding", ""):
+            return super().body()
+        data = b""
+        while (line := self.rfile.readline()).strip() != b"0":
+            if not line:
+                raise ConnectionError("the request is incomplete")
+            data += self.rfile.read(int(line, 16) + 2)[:-2]
+        self.rfile.readline()
+        return data
+
+    def do_GET(self):
+        gateway.seen.append(Request(self.command, self.path, self.headers, self.body()))
+        gateway.times.append(time.monotonic())
+        response = gateway.responses.pop(0) if len(gateway.responses) > 1 else gateway.responses[0]
+        if response == SILENT:
+            self.rfile.read()
+        if response in (LOST, SILENT):
+            self.close_connection = True
+        else:
+            self.send(*response)
+
+    do_POST = do_DELETE = do_GET
+
+
+def script(*responses):
+    """The last response is repeated."""
+    gateway.responses, gateway.seen, gateway.times = list(responses), [], []
+
+
+def in_each_runtime(test):
+    @functools.wraps(test)
+    def run(self):
+        for app in applications:
+            with self.subTest(app.runtime):
+                app.call("connect", gateway.url + "/behind/", KEY + "\n")
+                test(self, app)
+
+    return run
+
+
+def source(form):
+    return {"source": form, "path": str(photo)}
+
+
+class Repeats(testcase.TestCase):
+    @in_each_runtime
+    def test_an_order_is_repeated_under_its_key(self, app):
+        cut_off = 200, {}, iter([b'{"id"', None])
+        script(LOST, cut_off, (502, {}, "<h1>Bad Gateway</h1>"), ok(TASK))
+        self.assertEqual(app.call("create_task", AWKWARD, FOX | {"dedupe_key": "other"})["id"], 7)
+        self.assertEqual([json.loads(r.body) for r in gateway.seen], [FOX | {"dedupe_key": AWKWARD}] * 4)
+        self.assertEqual({r.path for r in gateway.seen}, {"/behind/payonce/v1/tasks"})
+        self.assertEqual({r.headers["authorization"] for r in gateway.seen}, {f"Bearer {KEY}"})
+
+    @in_each_runtime
+    def test_retry_after(self, app):
+        script(problem(503, "overloaded", **{"Retry-After": "1"}), ok(TASK))
+        app.call("create_job", "k", {"steps": {}})
+        self.assertGreaterEqual(gateway.times[1] - gateway.times[0], 1)
+        script(problem(503, "overloaded", **{"Retry-After": "900"}))
+        raised = app.failure("create_job", "k", {"steps": {}})
+        self.assertEqual(
+            (raised.error, raised.type, len(gateway.seen)), ("UnavailableError", "urn:payonce:overloaded", 1)
+        )
+
+    @in_each_runtime
+    def test_silence_counts_as_a_lost_response(self, app):
+        app.call("connect", gateway.url, KEY, timeout=0.3)
+        script(SILENT, ok(TASK))
+        self.assertEqual(app.call("create_task", "k", FOX)["id"], 7)
+
+    @in_each_runtime
+    def test_no_order_without_a_key(self, app):
+        script(ok(TASK))
+        for name in "create_task", "create_job":
+            for key in None, "", " ", 17, FOX:
+                self.assertIn("An order needs", app.failure(name, key, FOX).text)
+        self.assertEqual(gateway.seen, [])
+
+    @in_each_runtime
+    def test_what_is_repeated(self, app):
+        calls = ("get_task", 7), ("get_job", 7), ("retry_task", 7), ("delete_customer", "ann"), ("estimate", FOX)
+        for call in *calls, ("download", 7):
+            script(LOST, ok(TASK))
+            app.call(*call)
+            self.assertEqual(len(gateway.seen), 2, call)
+
+    @in_each_runtime
+    def test_what_is_never_repeated(self, app):
+        for call in ("retry_job", 7), ("cancel_job", 7), ("cancel_task", 7), ("upload", source("stream")):
+            for failure in LOST, problem(503, "database_away"):
+                # The first call leaves an idle connection, on which a runtime may repeat a request by itself.
+                script(ok(TASK), failure, ok(TASK))
+                app.call("get_job", 7)
+                self.assertEqual(app.failure(*call).error, "UnavailableError", call)
+                self.assertEqual(len(gateway.seen), 2, call)
+
+    @in_each_runtime
+    def test_an_upload_is_reopened(self, app):
+        for data in photo.read_bytes(), source("path"), source("file"):
+            script(LOST, ok({"from": "it"}))
+            self.assertEqual(app.call("upload", data, customer=AWKWARD, type="image/png"), "it")
+            self.assertTrue([r.body for r in gateway.seen] == [photo.read_bytes()] * 2)
+        query = urllib.parse.parse_qsl(urllib.parse.urlsplit(gateway.seen[1].path).query)
+        self.assertEqual((query, gateway.seen[1].headers["content-type"]), ([("customer", AWKWARD)], "image/png"))
+
+    @in_each_runtime
+    def test_a_broken_source_stores_nothing(self, app):
+        script(ok({"from": "it"}))
+        self.assertIn(app.failure("upload", source("broken")).error, ("RangeError", "IndexError"))
+        self.assertIn("/missing", app.failure("upload", {"source": "path", "path": "/missing"}).text)
+        self.assertEqual(app.failure("upload", str(photo)).error, "TypeError")
+        self.assertEqual(gateway.seen, [])
+
+    @in_each_runtime
+    def test_only_a_wait_outlasts_retry_for(self, app):
+        app.call("connect", gateway.url, KEY, retry_for=0)
+        script(LOST)
+        self.assertEqual(app.failure("get_task", 7).error, "UnavailableError")
+        parked = TASK | {"status": "OUTCOME_UNKNOWN", "step": "__proto__"}
+        script(ok({"status": "RUNNING"}), LOST, ok({"status": "OUTCOME_UNKNOWN", "tasks": [TASK]}), LOST, ok(parked))
+        self.assertEqual(app.call("wait_for_job", 3)["steps"], {"__proto__": parked})
+
+    @in_each_runtime
+    def test_a_wait_can_be_aborted(self, app):
+        for response in SILENT, problem(503, "stopping", **{"Retry-After": "9000"}):
+            script(response)
+            self.assertEqual(app.failure("wait_for_task", 7, timeout=0.2).error, "TimeoutError")
+
+
+class Safety(testcase.TestCase):
+    @in_each_runtime
+    def test_errors_are_typed(self, app):
+        codes = """bad_input no_such_client budget_exceeded forbidden no_such_object not_retryable purged too_large
+            bad_range idempotency_key_reuse files_elsewhere""".split()
+        names = {code: code.title().replace("_", "") + "Error" for code in codes} | {"newer": "PayonceError"}
+        for code, name in names.items():
+            script(problem(400, code))
+            raised = app.failure("create_task", "k", FOX)
+            self.assertEqual((raised.error, raised.type, raised.status), (name, f"urn:payonce:{code}", 400))
+            self.assertIn("the reason", raised.text)
+            self.assertEqual(len(gateway.seen), 1)
+
+    @in_each_runtime
+    def test_the_key_stays_with_its_gateway(self, app):
+        app.call("connect", gateway.url, KEY, retry_for=0)
+        echoes = [(status, {}, body) for status in (400, 502) for body in (KEY, {"type": 1, "detail": KEY}, [KEY])]
+        for response in (307, {"Location": stranger.url}, ""), LOST, *echoes:
+            script(response)
+            for call in ("get_task", 7), ("download", 7), ("upload", b"x"):
+                self.assertNotIn(KEY, app.failure(*call).text)
+        script(ok(KEY))
+        self.assertNotIn(KEY, app.failure("get_task", 7).text)
+        for url, key in (gateway.url, f"{KEY}\n{KEY}"), (f"http://ann:{KEY}@{gateway.host}", "k"), (KEY, gateway.url):
+            self.assertNotIn(KEY, app.failure("connect", url, key).text)
+
+        elsewhere = {"url": stranger.url + "/0", "type": "application/json"}
+        script(ok(TASK | {"output": elsewhere["url"], "files": [elsewhere]}), ok({"whole": True}))
+        self.assertEqual(app.call("get_task", 7)["output"], {"whole": True})
+        script(ok({"tasks": [TASK], "next": stranger.url}), ok({"tasks": [TASK | {"id": 2}], "next": None}))
+        self.assertEqual([task["id"] for task in app.call("list_tasks", kind="a")], [7, 2])
+        self.assertEqual(gateway.seen[1].path, "/payonce/v1/tasks?kind=a&before=7")
+        self.assertEqual(stranger.seen, [])
+
+    @in_each_runtime
+    def test_names_stay_text(self, app):
+        # fetch() cannot send "." or "..".
+        sendable = [AWKWARD, "%2e%2e", "..."] + [".", ".."] * app.is_python
+        for name in {*sendable, ".", "..", "", None}:
+            script(ok({}))
+            if name in sendable:
+                app.call("delete_customer", name)
+                self.assertEqual([*map(urllib.parse.unquote, gateway.seen[0].path.split("/")[4:])], ["customers", name])
+            else:
+                self.assertIn("cannot be a name", app.failure("delete_customer", name).text)
+        script(ok(TASK))
+        app.call("retry_task", "../jobs/7")
+        self.assertEqual(gateway.seen[0].path.count("/"), 6)
+
+    @in_each_runtime
+    def test_a_file_for_a_browser(self, app):
+        script(ok(TASK), (200, {"Content-Type": "image/png", "Set-Cookie": "proxy=1"}, b"PNG"))
+        served = app.call("serve_file", "ann", 7, range="bytes=0-\r\nX-Payonce-Customer: bob")
+        headers = {"content-type": "image/png", "content-length": "3"}
+        self.assertEqual(served, {"status": 200, "headers": headers, "body": b"PNG"})
+        self.assertEqual([gateway.seen[1].headers[name] for name in ("range", "x-payonce-customer")], [None, None])
+        for customer, owner in ("bob", "ann"), (None, None), ("", ""):
+            script(ok(TASK | {"customer": owner}))
+            self.assertEqual((app.call("serve_file", customer, 7)["status"], len(gateway.seen)), (404, 1))
+        script((200, {}, iter([b"PN", None])), problem(404, "no_such_object"))
+        self.assertNotIn(KEY, app.failure("download", 7).text)
+
+
+def signed_by_standardwebhooks(body, age_s=0, secret=WEBHOOK_SECRET):
+    program = """const [secret, time, body] = process.argv.slice(1), { Webhook } = require("standardwebhooks");
+        console.log(new Webhook(secret).sign("msg_1", new Date(1000 * time), body));"""
+    now = str(int(time.time()) - age_s)
+    signature = subprocess.check_output(["node", "-e", program, secret, now, body], text=True).strip()
+    return {"Webhook-Id": "msg_1", "Webhook-Timestamp": now, "Webhook-Signature": signature}
+
+
+class Webhooks(testcase.TestCase):
+    def test_signatures_of_standardwebhooks(self):
+        event = {"type": "kind.held", "timestamp": "now", "data": {"kind": "ü🎬"}}
+        body = json.dumps(event, ensure_ascii=False)
+        good = signed_by_standardwebhooks(body)
+        rotated = good | {"Webhook-Signature": f"v1,b2xk v1a,? {good['Webhook-Signature']}"}
+        bad = [signed_by_standardwebhooks(body, age_s) for age_s in (400, -900)]
+        bad += [signed_by_standardwebhooks(body + " "), signed_by_standardwebhooks(body, secret="whsec_b3RoZXI="), {}]
+        bad += [good | {name: value} for name in good for value in ("", "v1,", "ü", "1e9", "9" * 5000)]
+        bad += [good | {"Webhook-Signature": good["Webhook-Signature"].replace("v1,", "v2,")}]
+        for app in applications:
+            with self.subTest(app.runtime):
+                for headers, data in (good, body), (good, body.encode()), (rotated, body):
+                    self.assertEqual(app.call("verify_webhook", WEBHOOK_SECRET, headers, data), event)
+                raised = {app.failure("verify_webhook", WEBHOOK_SECRET, headers, body).error for headers in bad}
+                self.assertEqual(raised, {"InvalidSignatureError"})
+                for secret in "", "whsec_", "whsec_???":
+                    self.assertIn("secret must be", app.failure("verify_webhook", secret, good, body).text)
+                self.assertEqual(app.failure("verify_webhook", WEBHOOK_SECRET, good, event).error, "TypeError")
+
+
+if __name__ == "__main__":
+    task_clients.need_tools()
+    testcase.fail_after(600, "a call has not returned")
+    gateway, stranger = Server(GatewayHandler).start(), Scripted(lambda _: ok(TASK))
+    photo = testcase.scratch() / "photo"
+    photo.write_bytes(bytes(range(256)) * 3000)
+    applications = [task_clients.Application(runtime, gateway.url, KEY) for runtime in task_clients.RUNTIMES]
+    unittest.main()
