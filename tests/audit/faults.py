@@ -230,16 +230,9 @@ def tags_in(server, condition="true"):
     return set(TAG.findall(str(server.db.ask(f"SELECT input FROM payonce.generation_task WHERE {condition}"))))
 
 
-@fault("database")
-def failover(site, chance):
-    """The standby lags, and takes over.  A host may share the primary's power supply."""
+def fall_behind(site, lag):
+    """Stops replication until an order has been billed.  Returns what the standby has."""
     cluster, history = site.cluster, site.history
-    lag, outage = chance.uniform(3, 5), chance.uniform(0.2, 2) * site.lease
-    neighbor, shares_power = chance.choice(site.hosts), chance.random() < 0.6
-    if chance.random() < 0.5:
-        # The standby knows least about a host that was down when it fell behind.
-        down = processes.poll(lambda: [host for host in site.hosts if not host.is_running()], 4)
-        neighbor = (down or [neighbor])[0]
     cluster.cut_replication()
     kept, canceled = tags_in(cluster.standby), tags_in(cluster.standby, "status = 'CANCELED'")
     tasks = [row["id"] for row in cluster.standby.db.ask("SELECT id FROM payonce.generation_task")]
@@ -248,6 +241,23 @@ def failover(site, chance):
         lambda: any(charge["tag"] not in kept and charge["host"] != "retired" for charge in history.of("charge")[-20:]),
         20,
     )
+    return {"kept": sorted(kept), "kept_cancels": sorted(canceled), "kept_tasks": tasks}
+
+
+@fault("database")
+def failover(site, chance):
+    """The standby lags, and takes over.  A host may share the primary's power supply.
+
+    A synchronous standby loses nothing, so the verdict excuses only what it does after a crash.
+    """
+    cluster, history = site.cluster, site.history
+    lag, outage = chance.uniform(3, 5), chance.uniform(0.2, 2) * site.lease
+    neighbor, shares_power = chance.choice(site.hosts), chance.random() < 0.6
+    if chance.random() < 0.5:
+        # The standby knows least about a host that was down when it fell behind.
+        down = processes.poll(lambda: [host for host in site.hosts if not host.is_running()], 4)
+        neighbor = (down or [neighbor])[0]
+    facts = {"name": "crash-database", "is_promotion": True} if site.is_lossless else fall_behind(site, lag)
     with neighbor.lock if shares_power else contextlib.nullcontext():
         failed = history.now()
         victims = neighbor.kill() if shares_power else []
@@ -255,19 +265,17 @@ def failover(site, chance):
         cluster.promote()
         promoted = history.now()
         cluster.build_standby()
+        if site.is_lossless:
+            # No commit has returned without a standby.
+            cluster.make_synchronous()
+            promoted = history.now()
         if shares_power:
             time.sleep(max(0, failed + outage - history.now()))
             neighbor.start()
             history.add(
                 "fault", name="kill-host", lane="host", host=neighbor.name, began=failed, senders=senders(victims)
             )
-    return {
-        "failed": failed,
-        "promoted": promoted,
-        "kept": sorted(kept),
-        "kept_cancels": sorted(canceled),
-        "kept_tasks": tasks,
-    }
+    return facts | {"failed": failed, "promoted": promoted}
 
 
 @fault("vendor")

@@ -11,6 +11,7 @@ FULL_TESTS += tests/audit/user/t_neighbor.sh
 
 EXTRA_DIST += \
 	tests/audit/README.md \
+	tests/audit/application.py \
 	tests/audit/bad_day.py \
 	tests/audit/callbacks.py \
 	tests/audit/faults.py \

@@ -6,6 +6,7 @@ import pathlib
 import subprocess
 from typing import Any
 
+import application
 import callbacks
 from harness import installation, processes
 from harness.history import describe, tag_in
@@ -14,6 +15,8 @@ from mocks.tls_vendor import Generation, VendorHandler
 
 CONTENT_DAYS, TASK_DAYS = 20, 90
 DECIDED_KIND = "claude"
+# Every fifth seed has a synchronous standby and lossless_failover.
+LOSSLESS_SEEDS = 5
 # A capped call uses all its output tokens, at gpt-4o's list price.
 CAPPED_TOKENS = 1000
 CAPPED_PRICE = (9 * 2.5 + CAPPED_TOKENS * 10) / 1e6
@@ -117,13 +120,16 @@ class PolicyHandler(VendorHandler):
 class Site(installation.Installation):
     """A release without text batches lacks the other features too, and runs without them."""
 
-    def __init__(self, build: pathlib.Path, addresses: int, seconds: int) -> None:
+    def __init__(self, build: pathlib.Path, addresses: int, seconds: int, seed: int) -> None:
         self.help = subprocess.run(
             [build.resolve() / "payonce", "batch", "--help", "--all"], capture_output=True, check=False, text=True
         ).stdout
         self.is_wide = "--prompt" in self.help
         self.program = (build / "payonce").read_bytes()
         self.has_callbacks = b"payonce.request_poll" in self.program
+        self.has_application = b"payonce.purge_customer" in self.program
+        self.is_lossless = seed % LOSSLESS_SEEDS == 0 and b"lossless_failover" in self.program
+        self.secrets = {**self.secrets, "webhook-shop": application.SECRET}
         self.limit = round((4.5 + seconds // 10) * CAPPED_PRICE, 6)
         super().__init__(build, addresses=addresses)
         self.vendor.RequestHandlerClass = PolicyHandler
@@ -148,6 +154,11 @@ class Site(installation.Installation):
             # The vendor takes only the path from this URL.
             address = f'callback {{ address = "{self.vendor.url}" }}'
             settings = settings.replace("provider replicate {", f"provider replicate {{ {address}")
+        if self.has_application:
+            url = application.receiver(self.history).url
+            settings += f'\nwebhook shop {{ url = "{url}"  events = {{job.ended}} }}'
+        if self.is_lossless:
+            settings += "\nlossless_failover = yes"
         before, name, after = settings.partition("provider anthropic {")
         settings = before + name + after.replace("submit {", f"submit {{ timeout = {DECIDED_TIMEOUT}", 1)
         return (

@@ -10,6 +10,7 @@ import shutil
 import threading
 import time
 
+import application
 import callbacks
 import faults
 from harness import clients, postgres, processes
@@ -31,7 +32,7 @@ ROWS = f"""SELECT id, kind, status, reason, detail, input, result, files_host, r
         WHERE e.task_id = t.id AND e.attempt = t.attempt AND e.reason = 'gathered') AS gathered_into,
     {OVER_BUDGET} AS is_over_budget
     FROM payonce.generation_task t WHERE (%s OR finished_at IS NULL)
-    AND (kind !~ '-vendor-batch$' OR status IN ('PENDING', 'RUNNING', 'SUBMITTED')) ORDER BY id"""
+    AND (kind !~ '-vendor-batch$|^webhook-' OR status IN ('PENDING', 'RUNNING', 'SUBMITTED')) ORDER BY id"""
 TRANSITIONS = """SELECT t.id, t.kind, e.to_status AS status, e.reason, e.host,
     extract(epoch FROM e.at) AS logged,
     ARRAY(SELECT parent FROM payonce.task_dep WHERE child = t.id) AS parents
@@ -256,6 +257,7 @@ def run(site, seed, names, seconds, sdk, density):
         sdk=bool(sdk),
         density=density,
         callbacks=site.has_callbacks,
+        lossless=site.is_lossless,
         **site.facts(),
     )
     site.create()
@@ -271,6 +273,8 @@ def run(site, seed, names, seconds, sdk, density):
     for host in site.add_host("north"), site.add_host("south"):
         host.wait_until_ready()
     site.cluster.build_standby()
+    if site.is_lossless:
+        site.cluster.make_synchronous()
     balancer = Balancer(history, site.hosts)
     for client in traffic.clients:
         client.balancer = balancer
@@ -326,6 +330,10 @@ def run(site, seed, names, seconds, sdk, density):
     processes.poll(lambda: is_finished(site, traffic, dead_id), DEADLINE, interval=0.5)
     for row in read_rows(site, dead_id, with_ended=True):
         history.add("row", **row)
+    for job in site.db.ask(application.ENDED_JOBS) if site.has_application else ():
+        history.add("job", **job)
+    for row in site.db.ask("SELECT why FROM payonce.incarnation WHERE why <> 'first'"):
+        history.add("barrier", **row)
     note_crashes(site)
     note_late_deaths(site)
     history.add("phase", name="done")

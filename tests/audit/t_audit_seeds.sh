@@ -1,6 +1,7 @@
 #!/bin/sh
-# t_audit_seeds.sh - more seeds of the audit, two of them with a connection
-# string that lists both database servers.
+# t_audit_seeds.sh - more seeds of the audit, three of them with a connection
+# string that lists both database servers.  Seeds 5 and 10 use
+# lossless_failover.
 set -e
-"${srcdir:=.}/tests/audit/run" 2 3
-"$srcdir/tests/audit/run" --addresses 2 4 5
+"${srcdir:=.}/tests/audit/run" 2 3 10
+"$srcdir/tests/audit/run" --addresses 2 4 5 6

@@ -141,6 +141,25 @@ def bought_twice(task=2, **order):
     return Forged().order(**order).call(state="error").charge().call(30, 32).charge(31, task=task).row()
 
 
+def ended(*statuses, at=13, succeeded=1, job="SUCCEEDED"):
+    """The events of a job are emitted in this order, and arrive in the opposite one."""
+    history = bought(way="application").add(90, "job", id=7, key="api:ann:k", status=job)
+    for n, status in enumerate(statuses):
+        history.add(at - n, "job_ended", emitted=n, job=7, key="api:ann:k", status=status, succeeded=succeeded)
+    return history
+
+
+def erased(at=13, state="purged"):
+    history = Forged().order(way="application").call().charge().row(content=None)
+    return history.add(at, "erasing", tag="tag1").call(20, 21, state=state)
+
+
+def lossless(is_promoted=True):
+    history = Forged().fault(9, 15, "crash-database", is_promotion=is_promoted)
+    history.events[0] |= {"lossless": True, "faults": ["failover"]}
+    return history
+
+
 def lost_retry(at=11, task=7):
     """The standby has the order's task 1, which was canceled before anyone saw its number."""
     history = Forged().order(5, way="plain", key=None).call(5, 32).charge(at, task=task)
@@ -418,6 +437,20 @@ CASES = [
     ("paid-twice", missed_sample().charge(18.5, task=3, content="new").row(3, content="tag1 new", created=13)),
     ("", output("a", "b", "c")),
     ("erased-answer", output("a", "c")),
+    ("", ended("FAILED", "SUCCEEDED")),
+    ("false-event", ended("SUCCEEDED", succeeded=0)),
+    ("false-event", ended("SUCCEEDED", at=10)),
+    ("stale-event", ended("SUCCEEDED", "FAILED")),
+    ("stale-event", ended()),
+    ("", erased()),
+    ("lost-order", erased(at=30)),
+    ("lost-order", erased(state="canceled")),
+    ("paid-twice", erased().charge(20, task=2)),
+    ("", bought().failover().add(16, "vanished", tag="tag1")),
+    ("lost-order", bought().failover("tag1").add(16, "vanished", tag="tag1")),
+    ("", lossless()),
+    ("too-weak", lossless(is_promoted=False)),
+    ("needless-barrier", lossless().add(90, "barrier", why="timeline")),
     ("", capped(1.5)),
     ("over-budget", capped(0.9)),
     ("", bought(way="top-up").add(1, "top_up", tag="tag1")),

@@ -155,6 +155,10 @@ class Books:
         """Whether retention erases its content."""
         return self.orders[tag]["age"] > self.run.get("content_days", math.inf)
 
+    def is_erased(self, tag, at=math.inf):
+        """Whether the application had asked for its customer's erasure by then."""
+        return any(event["at"] <= at for event in self.of("erasing", tag))
+
     def was_lost(self, charge, until):
         """Whether the vendor dropped its response, or its worker was killed, and nobody has it."""
         tag = charge["tag"]
@@ -404,6 +408,7 @@ def lost_order(books):
             not is_kept
             and tag in books.orders
             and not (books.may_be_purged(tag, math.inf) or books.is_expired(tag) or books.is_given_up(charge))
+            and not books.is_erased(tag)
         ):
             yield f"{books.name(tag)} was billed at {charge['at']}, and no row has the result"
     for tag, order in books.orders.items():
@@ -411,6 +416,9 @@ def lost_order(books):
             is_last = answer["call"] == books.of("call", tag)[-1]["call"]
             if not is_truthful(books, order, answer, is_last):
                 yield f"{books.name(tag)} at {answer['at']}: {answer['state']}, {answer['detail']}"
+        for event in books.of("vanished", tag):
+            if not books.forgetting(tag, (0, event["at"])):
+                yield f"the job of {books.name(tag)} had vanished at {event['at']}, although no failover lost it"
         numbers = [event for event in books.of("number", tag) if event["of"] == "task"]
         for old, new in zip(numbers, numbers[1:], strict=False):
             if not (
@@ -423,6 +431,9 @@ def is_truthful(books, order, answer, is_last):
     tag, state = order["tag"], answer["state"]
     if state in ("failed", "unexpected") and re.search(r"max_requeues|given back \d+ times", str(answer["detail"])):
         return has_used_up_requeues(books, order, answer)
+    if state == "canceled" and books.is_erased(tag, answer["at"]):
+        # After lost commits, an erasure cancels what the database takes for unsent.
+        return bool(books.faults("failover", between=(order["at"], answer["at"])))
     if state == "failed" and answer["detail"] == "signal_9":
         # Until it is executed, a local program has the title of its guard.
         return any(
@@ -480,7 +491,7 @@ def is_truthful(books, order, answer, is_last):
             and books.faults("failover", between=(order["at"], answer["at"]))
         )
     if state == "purged":
-        return books.is_expired(tag)
+        return books.is_expired(tag) or books.is_erased(tag, answer["at"])
     if state == "over_budget":
         # A reservation is a tenth above the price, and a parked task keeps it.
         spent = {event["task"] for event in books.events["charge"] if books.orders[event["tag"]]["kind"] == "capped"}
@@ -494,7 +505,7 @@ def is_truthful(books, order, answer, is_last):
 def has_used_up_requeues(books, order, answer):
     """Whether faults hit an unsent task of the order, or its local step, too often."""
     # A job or a program reports the failure of one step for the later ones too.
-    tags = order["tags"] if order["way"] in ("job", "run") else [order["tag"]]
+    tags = order["tags"] if order["way"] in ("job", "run", "application") else [order["tag"]]
     tasks = collections.defaultdict(list)
     # The rows of a vendor batch are never claimed.  They fail with their carrier.
     carriers = {task for row in books.rows[order["tag"]] for task in row.get("gathered_into", [])}
@@ -595,6 +606,32 @@ def may_be_dropped(books, order, at):
         charge["at"] > undone or charge["at"] > again and charge["task"] not in tasks
         for charge in books.of("charge", tag)
     )
+
+
+@check
+def false_event(books):
+    """A job is reported as a success only with all of its paid steps, after they were billed."""
+    orders = {f"api:{order['client']}:{order['key']}": order for order in books.events["order"]}
+    for event in books.events["job_ended"]:
+        if event["status"] != "SUCCEEDED" or event["key"] not in orders:
+            continue
+        tags = orders[event["key"]]["tags"]
+        billed = [tag for tag in tags if any(charge["at"] <= event["at"] for charge in books.of("charge", tag))]
+        if min(len(billed), event["succeeded"]) < len(tags):
+            yield (
+                f"job {event['job']} of {books.name(tags[0])} succeeded at {event['at']} with "
+                f"{event['succeeded']} steps, and {len(billed)} of {len(tags)} were billed"
+            )
+
+
+@check
+def stale_event(books):
+    """The last event that was emitted for a job that has ended agrees with that job."""
+    last = {event["key"]: event for event in sorted(books.events["job_ended"], key=lambda event: event["emitted"])}
+    for job in books.events["job"]:
+        event = last.get(job["key"], {})
+        if (event.get("job"), event.get("status")) != (job["id"], job["status"]):
+            yield f"job {job['id']} is {job['status']}, but its last event is {event or None}"
 
 
 @check
@@ -761,6 +798,13 @@ def has_outslept_lease(books, row):
 
 
 @check
+def needless_barrier(books):
+    """With lossless_failover and a synchronous standby, no task waits for receipts."""
+    for event in books.events["barrier"] * books.run.get("lossless", False):
+        yield f"the barrier went up ({event['why']})"
+
+
+@check
 def stopping_host(books):
     """A host that is stopping fails /readyz, leaves no new call waiting, and soon exits with 0."""
     for stop in books.faults("stop", "drain"):
@@ -821,7 +865,12 @@ def too_weak(books):
         set(books.run["lanes"]) - {f["lane"] for f in books.events["fault"] if f["name"] != "destroy-host"}
     ):
         yield f"no {lane} fault fired"
-    if "failover" in books.run["faults"] and not any(
+    if "application" in books.run["ways"] and not books.events["job"]:
+        yield "no job has ended"
+    if "failover" in books.run["faults"] and books.run.get("lossless"):
+        if not any(fault.get("is_promotion") for fault in books.events["fault"]):
+            yield "no standby was promoted"
+    elif "failover" in books.run["faults"] and not any(
         books.forgetting(tag, (charge["at"], math.inf))
         for charge in books.events["charge"]
         if (tag := charge["tag"]) in books.orders

@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+from application import by_application
 from harness import clients, processes
 from harness.clients import Answer, Call, Order
 from harness.history import describe
@@ -199,24 +200,6 @@ def by_photo(call: Call, order: Order) -> Answer:
     return answer
 
 
-def send(call: Call, method: str, path: str, body: bytes | None = None) -> Any:
-    """One request to the task API with a raw body, without a retry."""
-    path = "/payonce/v1" + path
-    headers = {"authorization": f"Bearer {call.client.key}", "content-type": "image/png"}
-    connection = http.client.HTTPConnection("127.0.0.1", call.attempt(path).port, timeout=600)
-    try:
-        connection.request(method, path, body, headers)
-        reply = connection.getresponse()
-        call.replied(reply.status, reply.headers)
-        text = reply.read().decode()
-    finally:
-        call.replied(None, {})
-        connection.close()
-    if reply.status >= 300:
-        raise clients.refusal(reply.status, text)
-    return json.loads(text)
-
-
 def by_shop(call: Call, order: Order) -> Answer:
     """By the task API.  Two customers upload one photo, and the other one is erased before the order.
 
@@ -224,8 +207,8 @@ def by_shop(call: Call, order: Order) -> Answer:
     """
     tag = order.tags[0]
     for customer in tag, f"twin-{tag}":
-        photo = send(call, "POST", f"/attachments?customer={customer}&name={tag}.png", photo_of(order))["from"]
-    send(call, "DELETE", f"/customers/twin-{tag}")
+        photo = clients.send(call, "POST", f"/attachments?customer={customer}&name={tag}.png", photo_of(order))["from"]
+    clients.send(call, "DELETE", f"/customers/twin-{tag}")
     steps = {
         "draw": {"kind": "picture", "input": portrait(photo)},
         "copy": {"kind": "copy", "input": {"photo": {"from": photo, "as": "file"}}, "after": ["draw"]},
@@ -289,6 +272,7 @@ WAYS = {
     "top-up": Way(4, TEXT_KINDS, by_top_up, sql=b"payonce.wake_tasks", ages=()),
     "photo": Way(6, ["picture"], by_photo, sql=b"payonce.attach_part", ages=()),
     "shop": Way(4, ["picture"], by_shop, sql=b"payonce.purge_customer", ages=()),
+    "application": Way(8, ["picture"], by_application, 2, last_kind="chat", sql=b"payonce.purge_customer", ages=()),
     "film": Way(0, [DECIDED_KIND], by_film, 2, sql=b"payonce.cancel_job", ages=()),
 }
 

@@ -269,6 +269,24 @@ def by_polling(call, order):
         time.sleep(POLL_SECONDS)
 
 
+def send(call, method, path, body=None):
+    """One request to the task API with a raw body, without a retry."""
+    path = "/payonce/v1" + path
+    headers = {"authorization": f"Bearer {call.client.key}", "content-type": "image/png"}
+    connection = http.client.HTTPConnection("127.0.0.1", call.attempt(path).port, timeout=600)
+    try:
+        connection.request(method, path, body, headers)
+        reply = connection.getresponse()
+        call.replied(reply.status, reply.headers)
+        text = reply.read().decode()
+    finally:
+        call.replied(None, {})
+        connection.close()
+    if reply.status >= 300:
+        raise refusal(reply.status, text)
+    return json.loads(text)
+
+
 def await_task(call, number):
     while True:
         task = json.loads(call.http(f"/payonce/v1/tasks/{number}?wait=60"))

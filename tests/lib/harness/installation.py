@@ -8,6 +8,7 @@ import signal
 import subprocess
 import tempfile
 import threading
+import types
 
 from harness import postgres, processes, testcase
 from harness.history import History
@@ -45,7 +46,8 @@ class Host:
         processes.directory(self.dir / "secrets", 0o700)
         for vendor in "openai", "anthropic", "replicate":
             self.write_secret(vendor, name)
-        self.write_secret("store", "id:secret")
+        for secret, text in site.secrets.items():
+            self.write_secret(secret, text)
         self.write_secret("gateway.login", "user=gateway password=unchecked")
         if site.users:
             self.write_secret("gateway.users", site.users)
@@ -126,6 +128,7 @@ class Installation:
     """All settings are the defaults, except for the vendor's address and two short timers."""
 
     providers = tuple(provider for provider, _ in KINDS.values())
+    secrets = types.MappingProxyType({"store": "id:secret"})
 
     def __init__(self, build, lease=5, addresses=1, clients=("ann", "bob")):
         os.umask(0o022)

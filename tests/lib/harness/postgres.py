@@ -1,4 +1,4 @@
-"""A private PostgreSQL primary with an asynchronous standby, and sessions on them."""
+"""A private PostgreSQL primary with a standby, and sessions on them."""
 
 import ctypes
 import glob
@@ -134,6 +134,8 @@ class Server:
                 "shared_buffers=32MB",
                 "-c",
                 "wal_keep_size=1GB",
+                "-c",
+                "wal_retrieve_retry_interval=100ms",
                 stdout=log,
                 stderr=log,
             )
@@ -203,6 +205,14 @@ class Cluster:
             "-N",
         )
         self.standby.start()
+
+    def make_synchronous(self):
+        """From now on, a commit on either server returns only once the other has it."""
+        for server in self.standby, self.primary:
+            server.admin.execute("ALTER SYSTEM SET synchronous_standby_names = '*'")
+            server.admin.execute("SELECT pg_reload_conf()")
+        query = "SELECT FROM pg_stat_replication WHERE sync_state = 'sync'"
+        processes.wait(lambda: self.primary.admin.ask(query), "a synchronous standby")
 
     def cut_replication(self):
         """The standby has all commits so far, and gets no later ones."""
