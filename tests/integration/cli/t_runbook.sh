@@ -22,7 +22,6 @@ payonce()
 }
 # as if the new package were what is tested
 dpkg() { mkdir -p "$3/usr/bin" && ln -s "$bin" "$3/usr/bin/payonce"; }
-install() { command install -m 600 "$5" "$6"; }
 service()
 {
 	case $2 in
@@ -39,7 +38,7 @@ try()
 	sed -n "/^## $1/,/^## /s/^    //p" "$page" | sed -e "s|HOST|$host|" \
 		-e "s|/etc/payonce/secrets|$dir/secrets|" -e "s|new.key|$top/&|" \
 		-e "s|/var/lib/payonce|$dir/state|" -e "s|/new/place|$top/moved|" \
-		-e "s|/tmp/new|$top/new|" -e "s|/etc/payonce/pgpass|$top/&|" \
+		-e "s|/tmp/new|$top/new|" \
 		-e "s|host=DB|host=$there|" -e 's|ADMIN|admin|' \
 		-e "s| pgpass | $top/pgpass |" -e "s|pay.sql|$top/&|" \
 		>"$top/commands"
@@ -232,7 +231,6 @@ there=$(cat "$top/there")
 roles() { psql -X -q -A -t "host=$there user=postgres dbname=postgres" -c "$1"; }
 roles 'CREATE ROLE admin LOGIN CREATEROLE CREATEDB'
 echo '*:*:*:*:SECRET' >"$top/pgpass"
-mkdir -p "$top/etc/payonce"
 try 'Two hosts'
 is 'the roles that stay' "$(roles "SELECT string_agg(rolname, ',' ORDER BY
 	rolname) FROM pg_roles WHERE rolname !~ '^pg_'")" admin,pay,postgres,shop
