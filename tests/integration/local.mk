@@ -99,7 +99,13 @@ EXTRA_PROGRAMS += $(full_programs)
 CI_TESTS += $(full_programs)
 
 CI_TESTS += tests/integration/crash/t_lost_orders.py
-EXTRA_DIST += tests/integration/crash/t_lost_orders.py
+CI_TESTS += tests/integration/crash/t_lossless.py \
+	tests/integration/crash/t_lost_files.py
+FULL_TESTS += tests/integration/crash/t_patroni.py
+EXTRA_DIST += tests/integration/crash/t_lost_orders.py \
+	tests/integration/crash/t_lossless.py \
+	tests/integration/crash/t_lost_files.py \
+	tests/integration/crash/t_patroni.py
 CI_TESTS += tests/integration/life/t_retention.py
 EXTRA_DIST += tests/integration/life/t_retention.py
 CI_TESTS += tests/integration/life/t_stop_without_database.py

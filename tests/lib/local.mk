@@ -80,6 +80,7 @@ EXTRA_DIST += \
 	tests/lib/harness/installation.py \
 	tests/lib/harness/local_rig.py \
 	tests/lib/harness/money.py \
+	tests/lib/harness/patroni.py \
 	tests/lib/harness/plans.py \
 	tests/lib/harness/postgres.py \
 	tests/lib/harness/preload_rig.py \

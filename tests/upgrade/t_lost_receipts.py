@@ -1,0 +1,60 @@
+"""A job with a signed link that 0.12.0 has bought, and a dump from before it, across the upgrade.
+
+The host stays at 0.12.0, as it may during a rolling upgrade.
+"""
+
+import unittest
+
+from harness import installation, postgres, processes, testcase
+from harness.testcase import TestCase
+
+
+class LostReceipts(TestCase):
+    def setUp(self):
+        testcase.need_postgres()
+        self.site = site = installation.Installation(testcase.build_release("5c32834f"))
+        self.addCleanup(site.close, keep=False)
+        site.create()
+        self.host, self.dump = site.add_host("north"), site.top / "dump"
+        self.host.wait_until_ready()
+        processes.run(postgres.find_programs() / "pg_dump", "-Fc", "-f", self.dump, site.cluster.conninfo("postgres"))
+
+    def order(self, tag, signature):
+        link = f"https://shop.example/{tag}.png?X-Amz-Signature={signature}"
+        steps = {
+            "portrait": {"kind": "picture", "input": {"prompt": tag, "image": link}},
+            "clip": {"kind": "picture", "input": {"prompt": tag}, "after": ["portrait"]},
+        }
+        return self.site.db.ask("SELECT payonce.enqueue_job(%s, %s) AS id", {"steps": steps}, tag)[0]["id"]
+
+    def finish(self, job):
+        processes.wait(lambda: self.site.db.ask("SELECT WHERE payonce.job_status(%s) = 'SUCCEEDED'", job), "the job")
+
+    def migrate(self):
+        self.site.db.ask("SELECT")
+        words = "./payonce", "-d", self.site.cluster.conninfo("postgres"), "migrate"
+        self.assertEqual(processes.serve(*words, cleanup=self.addCleanup).wait(), 0)
+
+    def test_nothing_is_bought_again(self):
+        site = self.site
+        for tag in "tag1", "tag2":
+            self.finish(self.order(tag, "a"))
+        self.migrate()
+        for tag in "tag3", "tag4":
+            self.finish(self.order(tag, "a"))
+        self.host.kill()
+        site.cluster.primary.admin.execute("DROP DATABASE payonce WITH (FORCE)")
+        site.cluster.primary.admin.execute("CREATE DATABASE payonce")
+        processes.run(postgres.find_programs() / "pg_restore", "-d", site.cluster.conninfo("postgres"), self.dump)
+        self.migrate()
+        # Only an order under the new schema may be signed anew.
+        jobs = [self.order("tag1", "a"), self.order("tag3", "b")]
+        self.host.start()
+        self.host.wait_until_ready()
+        for job in *jobs, self.order("tag2", "a"), self.order("tag4", "b"):
+            self.finish(job)
+        self.assertEqual(len(site.history.of("charge")), 8)
+
+
+if __name__ == "__main__":
+    unittest.main()
