@@ -9,6 +9,7 @@ unit_programs = \
 	tests/unit/common/check_causes \
 	tests/unit/common/check_codec \
 	tests/unit/common/check_conf \
+	tests/unit/common/check_connect \
 	tests/unit/common/check_legacy \
 	tests/unit/common/check_fdutil \
 	tests/unit/common/check_fence \

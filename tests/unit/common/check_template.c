@@ -213,6 +213,20 @@ END_TEST
 
 #define COUNT(cases)	((int)(sizeof(cases) / sizeof((cases)[0])))
 
+/* A waived host may have sent a request hours after it was last seen. */
+START_TEST(test_search_window)
+{
+	const int64_t marked_s = 1800000000, day_s = 86400;
+	const struct task_context lost = { .marked_us = marked_s * 1000000,
+	    .is_sent_later = _i == 1 };
+	int64_t since = 0, until = 0;
+
+	find_window(&lost, &since, &until);
+	ck_assert_int_eq(since, marked_s - 10);
+	ck_assert_int_eq(until > marked_s + day_s, lost.is_sent_later);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -224,6 +238,7 @@ main(void)
 	tcase_add_loop_test(tc, test_header, 0, 3);
 	tcase_add_loop_test(tc, test_body, 0, COUNT(body_cases));
 	tcase_add_loop_test(tc, test_can_poll, 0, COUNT(poll_cases));
+	tcase_add_loop_test(tc, test_search_window, 0, 2);
 	suite_add_tcase(s, tc);
 	return suite_run(s);
 }
