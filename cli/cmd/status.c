@@ -499,24 +499,26 @@ static void
 barrier_tell(const struct cli *cli, const PGresult *res)
 {
 	char	 ago[32], left[32];
+	int64_t	 left_s;
 
 	if (PQntuples(res) == 0)
 		return;
 	words_ago(db_i64(res, 0, "noted_s", 0), ago, sizeof(ago));
-	words_span(db_i64(res, 0, "left_s", 0), left, sizeof(left));
+	left_s = db_i64(res, 0, "left_s", 0);
+	words_span(left_s, left, sizeof(left));
 	(void)printf("%sbarrier%s since %s the database may have lost records "
 	    "of payments\n     (%s):\n"
 	    "     tasks up to %s, and newer ones with a key, wait\n",
 	    colour_on(cli, COLOUR_YELLOW), colour_off(cli, COLOUR_YELLOW), ago,
 	    db_text(res, 0, "cause"), db_text(res, 0, "max_task_id"));
-	if (db_i64(res, 0, "left_s", 0) > 0)
+	if (left_s > 0)
 		(void)printf("     for another %s, since a host that the "
 		    "database has forgotten may connect\n", left);
 	else if (db_i64(res, 0, "awaited", 0) == 0)
 		(void)printf("     until a payonced is running\n");
 	if (db_i64(res, 0, "awaited", 0) > 0)
-		(void)printf("     until these hosts have applied their "
-		    "receipts:\n");
+		(void)printf("     %suntil these hosts have applied their "
+		    "receipts:\n", left_s > 0 ? "and " : "");
 }
 
 static void
