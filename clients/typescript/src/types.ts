@@ -76,7 +76,8 @@ export interface JobResult extends Job {
   steps: Record<string, Task>;
 }
 
-export interface NewTask {
+// Orders are aliases, because an interface does not fit the type of an ORM's JSON column.
+export type NewTask = {
   kind: string;
   input: Record<string, unknown>;
   model?: string | null;
@@ -85,9 +86,9 @@ export interface NewTask {
   job_id?: number | null;
   after?: number[] | null;
   customer?: string | null;
-}
+};
 
-export interface Step {
+export type Step = {
   kind: string;
   /** Any value in it may be a `Reference`. */
   input?: Record<string, unknown>;
@@ -96,20 +97,20 @@ export interface Step {
   after?: string[];
   /** Under the same key, another value buys this step and its dependents again. */
   try?: unknown;
-}
+};
 
-export interface NewJob {
+export type NewJob = {
   steps: Record<string, Step>;
   customer?: string | null;
-}
+};
 
-export interface Reference {
+export type Reference = {
   /** A step's name, or what `upload()` has returned. */
   from: string;
   as: "url" | "file" | "base64" | "upload" | "answer" | "text" | "value" | "auto";
   index?: number;
   at?: string;
-}
+};
 
 export interface Estimate {
   cost: number | null;
