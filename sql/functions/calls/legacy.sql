@@ -154,3 +154,29 @@ BEGIN
 	PERFORM payonce.call_advance(p_calls, p_host, p_queued);
 	RETURN QUERY SELECT * FROM payonce.call_states(p_calls, true);
 END $$;
+
+-- claim_tasks() and take_over_tasks() with large bodies in the rows, for supervisors
+-- of earlier releases.
+CREATE OR REPLACE FUNCTION payonce.claim(p_owner text, p_kinds text[],
+    p_providers text[], p_models text[], p_limits int[], p_lease_s int,
+    p_incarnation uuid, p_beacon bigint, p_heads payonce.place[])
+RETURNS SETOF payonce.claimed
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN QUERY SELECT w.* FROM payonce.claim_tasks($1, $2, $3, $4, $5, $6,
+	    $7, $8, $9) c, payonce.with_body(c) w;
+END $$;
+
+CREATE OR REPLACE FUNCTION payonce.take_over(p_owner text, p_kinds text[],
+    p_providers text[], p_models text[], p_limits int[], p_lease_s int,
+    p_incarnation uuid, p_beacon bigint, p_heads payonce.place[])
+RETURNS SETOF payonce.claimed
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN QUERY SELECT w.* FROM payonce.take_over_tasks($1, $2, $3, $4, $5, $6,
+	    $7, $8, $9) c, payonce.with_body(c) w;
+END $$;

@@ -1,0 +1,96 @@
+-- take_over.sql - claims tasks whose lease has expired.
+
+-- This is a claim that takes what is in flight without a living lease
+-- first, whatever holds the kind, and then fresh tasks, as many as there is
+-- room for.  It walks over all that is in flight.  With p_windows, fresh tasks only
+-- fill the claim up to that many of each kind.
+CREATE OR REPLACE FUNCTION payonce.take_over_tasks(p_owner text, p_kinds text[],
+    p_providers text[], p_models text[], p_limits int[], p_lease_s int,
+    p_incarnation uuid, p_beacon bigint, p_heads payonce.place[],
+    p_spools boolean DEFAULT false, p_windows int[] DEFAULT NULL)
+RETURNS SETOF payonce.claimed
+LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
+AS $$
+DECLARE
+	v_floor	bigint := payonce.fence(p_owner, p_incarnation, p_beacon);
+	v_host	text := payonce.host_of(p_owner);
+	v_stopped payonce.stopped := payonce.stopped_work();
+	v_providers text[] := payonce.host_providers(v_host);
+	v_polls	bigint := 0;	-- the floor for tasks that are only polled
+	v_live	text[];
+	v_now	timestamptz;
+	v_rest	int[] := p_limits;
+	v_ids	bigint[] := '{}'::bigint[];
+	v_late	int;
+	v_parked bigint[];
+BEGIN
+	IF v_floor IS NULL THEN
+		RETURN;
+	END IF;
+	-- Behind the barrier, whose id is known is polled, which costs nothing,
+	-- once the leases that were forgotten have ended.
+	IF EXISTS (SELECT FROM payonce.incarnation i WHERE i.lifted_at IS NULL
+	    AND clock_timestamp() < i.noted_at
+	    + i.lease_s * interval '1 second') THEN
+		v_polls := v_floor;
+	END IF;
+	v_live := payonce.end_hosts();
+	v_now := clock_timestamp();
+	FOR i IN 1 .. cardinality(p_kinds) LOOP
+		-- Locked or not: what is in somebody's hands this moment is in
+		-- flight still, and keeps its place within the limit.
+		SELECT count(*) INTO v_late FROM (
+			SELECT FROM payonce.generation_task t
+			 WHERE t.kind = p_kinds[i]
+			   AND t.status IN ('RUNNING', 'SUBMITTED')
+			   AND NOT payonce.is_stopped(t, v_stopped)
+			   AND NOT payonce.lacks_provider(t, v_providers)
+			   AND NOT payonce.is_barred(t,
+				CASE WHEN t.remote_request_id IS NULL
+				THEN v_floor ELSE v_polls END)
+			   AND payonce.is_held(t, v_host, v_now, v_live)
+			    IS NOT TRUE
+			 LIMIT p_limits[i]) s;
+		CONTINUE WHEN v_late = 0;
+		v_rest[i] := p_limits[i] - v_late;
+		v_ids := v_ids || ARRAY(
+			SELECT t.id FROM payonce.generation_task t
+			 WHERE t.kind = p_kinds[i]
+			   AND t.status IN ('RUNNING', 'SUBMITTED')
+			   AND NOT payonce.is_stopped(t, v_stopped)
+			   AND NOT payonce.lacks_provider(t, v_providers)
+			   AND NOT payonce.is_barred(t,
+				CASE WHEN t.remote_request_id IS NULL
+				THEN v_floor ELSE v_polls END)
+			   AND payonce.is_held(t, v_host, v_now, v_live)
+			    IS NOT TRUE
+			 ORDER BY t.id LIMIT p_limits[i]
+			   FOR NO KEY UPDATE SKIP LOCKED);
+	END LOOP;
+	IF cardinality(v_ids) > 1 AND EXISTS (SELECT FROM payonce.attachment) THEN
+		v_ids := payonce.fit_claim(v_ids, p_spools);
+	END IF;
+	RETURN QUERY SELECT * FROM payonce.hand_out(p_owner, v_ids, p_kinds,
+	    p_providers, p_models, p_lease_s, true, p_spools);
+	FOR i IN 1 .. cardinality(p_kinds) LOOP
+		EXIT WHEN NOT EXISTS (SELECT FROM payonce.recheck r WHERE r.is_open);
+		v_parked := ARRAY(SELECT t.id FROM payonce.recheck r
+		    JOIN payonce.generation_task t ON t.id = r.task_id
+		   WHERE r.is_open AND (t.kind = p_kinds[i]) IS TRUE
+		     AND NOT payonce.is_stopped(t, v_stopped)
+		     AND NOT payonce.lacks_provider(t, v_providers)
+		     AND payonce.is_recheck_due(r, t, v_host, v_live, v_floor)
+		   ORDER BY r.task_id LIMIT v_rest[i] FOR NO KEY UPDATE SKIP LOCKED);
+		v_rest[i] := v_rest[i] - cardinality(v_parked);
+		RETURN QUERY SELECT * FROM payonce.hand_out_rechecks(p_owner, v_parked,
+		    p_kinds, p_providers, p_models, p_lease_s);
+	END LOOP;
+	v_rest := ARRAY(SELECT greatest(0, least(u.rest, u.win - (u.lim - u.rest)))
+	    FROM unnest(v_rest, p_limits, p_windows) AS u(rest, lim, win));
+	RETURN QUERY SELECT * FROM payonce.claim_tasks(p_owner, p_kinds,
+	    p_providers, p_models, v_rest, p_lease_s, p_incarnation, p_beacon,
+	    p_heads, p_spools);
+END $$;
