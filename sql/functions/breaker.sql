@@ -202,9 +202,7 @@ BEGIN
 			  FROM payonce.generation_task t
 			 WHERE t.kind = h.kind AND t.files_host IN ('', p_host)
 			   AND t.status = 'PENDING' AND t.due
-			   AND NOT payonce.is_stopped(t, v_stopped)
-			   AND NOT payonce.lacks_provider(t, v_providers)
-			   AND NOT payonce.is_barred(t, p_floor)
+			   AND payonce.may_claim(t, v_stopped, v_providers, p_floor)
 			 ORDER BY t.files_host, t.priority, t.turn, t.id
 			 LIMIT 1000) q
 		     ORDER BY q.tried_at NULLS FIRST, q.files_host, q.priority,

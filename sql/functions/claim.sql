@@ -68,9 +68,7 @@ BEGIN
 				>= (k.priority, k.turn, k.id)
 			   AND (coalesce(t.model, k.model, '')
 				= ANY (k.paused)) IS NOT TRUE
-			   AND NOT payonce.is_stopped(t, v_stopped)
-			   AND NOT payonce.lacks_provider(t, v_providers)
-			   AND NOT payonce.is_barred(t, v_floor)
+			   AND payonce.may_claim(t, v_stopped, v_providers, v_floor)
 			 ORDER BY t.priority, t.turn, t.id LIMIT k.lim
 			   FOR NO KEY UPDATE SKIP LOCKED) f
 		 ORDER BY f.priority, f.turn, f.id LIMIT k.lim) e;
@@ -82,9 +80,7 @@ BEGIN
 			  JOIN payonce.generation_task t ON t.id = h.probe_task
 			 WHERE u.lim > 0 AND payonce.is_probed(h.reason)
 			   AND t.status = 'PENDING' AND t.due
-			   AND NOT payonce.is_stopped(t, v_stopped)
-			   AND NOT payonce.lacks_provider(t, v_providers)
-			   AND NOT payonce.is_barred(t, v_floor)
+			   AND payonce.may_claim(t, v_stopped, v_providers, v_floor)
 			   AND t.files_host IN ('', v_host)
 			   FOR NO KEY UPDATE OF t SKIP LOCKED);
 		v_may_need_files := true;

@@ -46,9 +46,7 @@ BEGIN
 			SELECT FROM payonce.generation_task t
 			 WHERE t.kind = p_kinds[i]
 			   AND t.status IN ('RUNNING', 'SUBMITTED')
-			   AND NOT payonce.is_stopped(t, v_stopped)
-			   AND NOT payonce.lacks_provider(t, v_providers)
-			   AND NOT payonce.is_barred(t,
+			   AND payonce.may_claim(t, v_stopped, v_providers,
 				CASE WHEN t.remote_request_id IS NULL
 				THEN v_floor ELSE v_polls END)
 			   AND payonce.is_held(t, v_host, v_now, v_live)
@@ -60,9 +58,7 @@ BEGIN
 			SELECT t.id FROM payonce.generation_task t
 			 WHERE t.kind = p_kinds[i]
 			   AND t.status IN ('RUNNING', 'SUBMITTED')
-			   AND NOT payonce.is_stopped(t, v_stopped)
-			   AND NOT payonce.lacks_provider(t, v_providers)
-			   AND NOT payonce.is_barred(t,
+			   AND payonce.may_claim(t, v_stopped, v_providers,
 				CASE WHEN t.remote_request_id IS NULL
 				THEN v_floor ELSE v_polls END)
 			   AND payonce.is_held(t, v_host, v_now, v_live)

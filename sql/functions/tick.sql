@@ -122,9 +122,7 @@ BEGIN
 				  FROM payonce.generation_task t
 				 WHERE t.kind = k.kind AND t.files_host = w.host
 				   AND t.status = 'PENDING' AND t.due
-				   AND NOT payonce.is_stopped(t, v_stopped)
-				   AND NOT payonce.lacks_provider(t, v_providers)
-				   AND NOT payonce.is_barred(t, v_floor)
+				   AND payonce.may_claim(t, v_stopped, v_providers, v_floor)
 				 ORDER BY t.priority, t.turn, t.id LIMIT 1) f
 			 ORDER BY f.priority, f.turn, f.id LIMIT 1) h ON true),
 	newest AS MATERIALIZED (
