@@ -72,31 +72,8 @@ BEGIN
 			 ORDER BY t.priority, t.turn, t.id LIMIT k.lim
 			   FOR NO KEY UPDATE SKIP LOCKED) f
 		 ORDER BY f.priority, f.turn, f.id LIMIT k.lim) e;
-	IF EXISTS (SELECT FROM payonce.kind_hold h
-	    WHERE h.probe_task IS NOT NULL) THEN
-		v_ids := v_ids || ARRAY(
-			SELECT t.id FROM unnest(p_kinds, p_limits) AS u(kind, lim)
-			  JOIN payonce.kind_hold h ON h.kind = u.kind
-			  JOIN payonce.generation_task t ON t.id = h.probe_task
-			 WHERE u.lim > 0 AND payonce.is_probed(h.reason)
-			   AND t.status = 'PENDING' AND t.due
-			   AND payonce.may_claim(t, v_stopped, v_providers, v_floor)
-			   AND t.files_host IN ('', v_host)
-			   FOR NO KEY UPDATE OF t SKIP LOCKED);
-		v_may_need_files := true;
-	END IF;
-	IF v_ids <> '{}' AND EXISTS (SELECT FROM payonce.first_rows) THEN
-		v_ids := payonce.first_rows_admit(v_ids);
-	END IF;
-	IF v_diverts THEN
-		v_ids := payonce.divert(v_ids);
-	END IF;
-	IF v_may_need_files THEN
-		v_ids := payonce.route_to_files(v_ids, v_host);
-	END IF;
-	IF cardinality(v_ids) > 1 AND EXISTS (SELECT FROM payonce.attachment) THEN
-		v_ids := payonce.fit_claim(v_ids, p_spools);
-	END IF;
+	v_ids := payonce.screen_claim(v_ids, v_host, p_kinds, p_limits, v_floor,
+	    v_stopped, v_providers, v_may_need_files, v_diverts, p_spools);
 	IF v_is_shared THEN
 		PERFORM payonce.count_rate(v_ids);
 	END IF;
