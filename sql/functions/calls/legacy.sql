@@ -1,5 +1,5 @@
--- legacy.sql - entry points that only the gateways of earlier releases call.
--- They keep those gateways working during a rolling upgrade.
+-- legacy.sql - entry points that only the programs of earlier releases call.
+-- They keep those programs working during a rolling upgrade.
 
 -- A number for a gateway.  Its session holds a lock of that number, so everybody
 -- sees when it is gone, and its callers with it.  p_calls: those that still wait
