@@ -219,6 +219,7 @@ class Scenarios(testcase.TestCase):
         self.assertEqual(app.call("cancel_task", task)["cancel"], "canceled")
         retried = app.call("wait_for_task", app.call("retry_task", task)["id"])
         self.assertEqual((app.call("retry_task", task)["id"], bill(name)), (retried["id"], [1, 0]))
+        self.assertEqual(retried["files"][0]["store_url"], f"{site.store.url}/{retried['id']}.1/0.png")
         self.assertEqual(app.call("download", retried["id"], range="bytes=1-3")["body"], b"PNG")
         self.assertEqual(app.failure("download", retried["id"], range="bytes=999-").error, "BadRangeError")
         self.assertEqual(app.failure("download", retried["id"], index=1).error, "NoSuchObjectError")
@@ -267,6 +268,7 @@ def gateway_url():
 
 def start_service():
     site.settings = re.sub("client shop .*", "", site.settings)
+    site.settings = site.settings.replace(site.store.url, site.store.url.replace("//", "//ann:password@"))
     site.providers += ("fal",)
     site.create()
     service = installation.Host(site, "service")
