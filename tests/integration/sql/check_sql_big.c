@@ -208,6 +208,8 @@ START_TEST(plans_outgrow_a_small_table)
 	pgtest_exec(db, "INSERT INTO payonce.generation_task (kind, input)"
 	    " SELECT 'image', '{}' FROM generate_series(1, 20000)");
 	pgtest_exec(db, "SELECT payonce.tick('h', '{image}', true)");
+	/* Otherwise this session could report its reads during the count. */
+	pgtest_flush_stats(db);
 	before = tuples_read(worker);
 	live(worker);
 	after = tuples_read(worker);
