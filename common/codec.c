@@ -14,24 +14,33 @@ is_blank(char c)
 	return c == ' ' || c == '\n' || c == '\r' || c == '\t';
 }
 
-/* The value of a digit, or -1. */
+/* These tables have the value of each digit plus one, and 0 for other bytes. */
+static const uint8_t	hex_digits[256] = {
+	['0'] = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10,
+	['A'] = 11, 12, 13, 14, 15, 16,
+	['a'] = 11, 12, 13, 14, 15, 16
+};
+
+static const uint8_t	base64_digits[256] = {
+	['A'] = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13,
+	14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26,
+	['a'] = 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39,
+	40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52,
+	['0'] = 53, 54, 55, 56, 57, 58, 59, 60, 61, 62,
+	['+'] = 63, ['-'] = 63,
+	['/'] = 64, ['_'] = 64
+};
+
+/*
+ * The value of a digit, or -1.  Comparisons would be mispredicted for every
+ * other character of a picture.
+ */
 static int
 digit_value(char c, bool is_hex)
 {
-	if (c >= '0' && c <= '9')
-		return is_hex ? c - '0' : c - '0' + 52;
-	if (is_hex) {
-		if (c >= 'a' && c <= 'f')
-			return c - 'a' + 10;
-		return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-	}
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (c == '+' || c == '-')
-		return 62;
-	return c == '/' || c == '_' ? 63 : -1;
+	const uint8_t	*table = is_hex ? hex_digits : base64_digits;
+
+	return table[(uint8_t)c] - 1;
 }
 
 static bool

@@ -29,7 +29,7 @@
 #include "common/pcm.h"
 
 #define ARTIFACT_READ	65536	/* bytes of a file at once */
-#define DECODE_CHUNK	4096
+#define DECODE_CHUNK	32768
 #define OFFICE		"application/vnd.openxmlformats-officedocument."
 
 struct type_row {

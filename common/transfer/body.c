@@ -319,6 +319,18 @@ is_code(char c)
 	    strchr("+/=-_\\:;,.", c) != NULL);
 }
 
+/* The first quote or backslash, or else end. */
+static const char *
+body_find_stop(const char *at, const char *end)
+{
+	const char *found = memchr(at, '\\', (size_t)(end - at));
+
+	if (found != NULL)
+		end = found;
+	found = memchr(at, '"', (size_t)(end - at));
+	return found != NULL ? found : end;
+}
+
 /*
  * Puts into text what can be looked into, without the long runs of encoded
  * bytes.  The text of an answer that is no JSON makes no sense then, which its
@@ -348,10 +360,7 @@ body_look(struct body *b, const char *data, size_t len)
 			rc = body_look_string(b, data[i]);
 			break;
 		case BODY_BYTES:
-			stop = data + i;
-			while (stop < data + len && *stop != '"' &&
-			    *stop != '\\')
-				stop++;
+			stop = body_find_stop(data + i, data + len);
 			i = (size_t)(stop - data);
 			if (i == len)
 				break;

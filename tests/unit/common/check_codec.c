@@ -107,6 +107,42 @@ START_TEST(test_decode_faults)
 }
 END_TEST
 
+/* Each byte is a digit with its value, is skipped, or is refused. */
+static void
+check_digits(bool is_hex, const char *digits, const char *variants,
+    const char *skipped)
+{
+	for (int byte = 0; byte < 256; byte++) {
+		struct codec_decoder	 d = { .is_hex = is_hex };
+		const char		 c = (char)byte;
+		const char		*at = strchr(digits, byte);
+		const char		*variant = strchr(variants, byte);
+		const bool		 is_known = byte != 0 && (at != NULL ||
+					    variant != NULL ||
+					    strchr(skipped, byte) != NULL);
+		uint8_t			 out[1];
+		size_t			 used = 0;
+
+		ck_assert_int_eq(codec_decode(&d, &c, 1, out, &used),
+		    is_known ? 0 : PO_EINVAL);
+		if (is_known && at != NULL)
+			ck_assert_int_eq(d.bits, at - digits);
+		else if (is_known && variant != NULL)
+			ck_assert_int_eq(d.bits, strlen(digits) -
+			    strlen(variant));
+		else
+			ck_assert_int_eq(d.nbits, 0);
+	}
+}
+
+START_TEST(test_every_digit)
+{
+	check_digits(true, "0123456789abcdef", "ABCDEF", " \t\r\n");
+	check_digits(false, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	    "abcdefghijklmnopqrstuvwxyz0123456789+/", "-_", "= \t\r\n");
+}
+END_TEST
+
 START_TEST(test_percent)
 {
 	static const char *const want[] = {
@@ -165,6 +201,7 @@ main(void)
 	tcase_add_test(tc, test_base64);
 	tcase_add_test(tc, test_base64_random);
 	tcase_add_test(tc, test_decode_faults);
+	tcase_add_test(tc, test_every_digit);
 	tcase_add_test(tc, test_percent);
 	tcase_add_test(tc, test_percent_random);
 	suite_add_tcase(s, tc);
