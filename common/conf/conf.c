@@ -440,6 +440,16 @@ check_worker(struct parse *p, const struct conf *c)
 }
 
 static void
+read_webhook(struct parse *p, cfg_t *sec, struct conf *conf)
+{
+	struct conf_kind *k = &conf->kinds[conf->nkinds];
+
+	events_read_webhook(p, sec, conf);
+	k->concurrency = (int)read_int(p, sec, "concurrency", 1,
+	    CONCURRENCY_MAX, k->concurrency);
+}
+
+static void
 read_kinds(struct parse *main, struct conf *conf)
 {
 	unsigned int count = cfg_size(main->cfg, "kind"), i = 0;
@@ -455,8 +465,7 @@ read_kinds(struct parse *main, struct conf *conf)
 		    &conf->kinds[conf->nkinds++]);
 	share_resend(main, conf);
 	for (i = 0; i < webhooks && main->problems->rc != PO_ENOMEM; i++)
-		events_read_webhook(main, cfg_getnsec(main->cfg, "webhook", i),
-		    conf);
+		read_webhook(main, cfg_getnsec(main->cfg, "webhook", i), conf);
 }
 
 /*

@@ -108,7 +108,7 @@ static cfg_opt_t client_keys[] = {
 };
 
 static cfg_opt_t webhook_keys[] = {
-	KEY_ONE("url"), KEY_LIST("events"), KEYS_END
+	KEY_ONE("url"), KEY_LIST("events"), KEY_ONE("concurrency"), KEYS_END
 };
 
 static cfg_opt_t store_keys[] = {

@@ -16,8 +16,7 @@ SELECT s.slots, s.is_full, k.total, trim_scale(k.per_minute) AS per_minute,
     k.per_minute IS NOT NULL AND k.next_at > clock_timestamp() AS is_at_rate,
     @KIND_BOTTLENECK@ AS bottleneck,
     -- payonce sets the concurrency of these kinds itself.
-    $1 LIKE 'webhook-%' OR payonce.is_carrier(k.provider)
-        OR k.provider LIKE '%.unlisted' AS is_fixed
+    payonce.is_carrier(k.provider) OR k.provider LIKE '%.unlisted' AS is_fixed
 FROM served s
 LEFT JOIN payonce.kind k ON k.kind = $1
 WHERE s.slots IS NOT NULL
