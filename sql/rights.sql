@@ -119,7 +119,7 @@ GRANT EXECUTE ON FUNCTION payonce.request_rechecks, payonce.request_job_rechecks
 GRANT EXECUTE ON FUNCTION payonce.is_rechecking, payonce.task_cause, payonce.has_free_step,
     payonce.causes_of, payonce.deciding_tasks, payonce.parked_plan, payonce.unwanted,
     payonce.job_status, payonce.combined_status, payonce.open_tasks, payonce.sent_at,
-    payonce.candidates, payonce.allows_lookup, payonce.search_input
+    payonce.candidates, payonce.allows_lookup, payonce.parked_explanation, payonce.search_input
     TO payonce_app, payonce_supervisor, payonce_operator, payonce_reader;
 GRANT EXECUTE ON FUNCTION payonce.batch_half_price, payonce.batch_repriced
     TO payonce_app, payonce_operator;
@@ -162,7 +162,8 @@ GRANT EXECUTE ON FUNCTION payonce.gateway_begin(bigint[]),
     payonce.call_open, payonce.call_close, payonce.call_polls, payonce.call_lost,
     payonce.call_unleased, payonce.call_store, payonce.call_withdraw,
     payonce.call_own, payonce.call_access, payonce.api_call,
-    payonce.api_upload, payonce.api_drop_upload,
+    payonce.api_upload, payonce.api_drop_upload, payonce.api_ended,
+    payonce.gateway_count_overload, payonce.is_restoring,
     payonce.call_saved, payonce.call_client, payonce.call_note_delete,
     payonce.callback_take
     TO payonce_gateway;
@@ -187,6 +188,6 @@ BEGIN
 	GRANT SELECT ON payonce.parked TO payonce_decider;
 	GRANT EXECUTE ON FUNCTION payonce.resolve, payonce.request_rechecks, payonce.is_rechecking,
 	    payonce.silent_sender, payonce.carrier_of, payonce.task_cause, payonce.has_free_step,
-	    payonce.unwanted, payonce.sent_at
+	    payonce.unwanted, payonce.sent_at, payonce.parked_explanation
 	    TO payonce_decider;
 END $$;

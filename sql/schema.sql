@@ -449,6 +449,12 @@ CREATE TABLE gateway_lease (
 	PRIMARY KEY (gateway)
 );
 
+CREATE TABLE gateway_overload (
+	host text NOT NULL,
+	refusals bigint NOT NULL,
+	PRIMARY KEY (host)
+);
+
 CREATE TABLE host (
 	owner text NOT NULL,
 	hostname text NOT NULL,

@@ -252,10 +252,11 @@ DECLARE
 	v_explanation	text;
 	f		record;
 BEGIN
-	SELECT * INTO t FROM payonce.generation_task g WHERE g.id = p_id;
+	t := payonce.task_without_input(p_id);
 	v_blacked_out := payonce.blacked_out_files(t.result);
 	IF t.status = 'OUTCOME_UNKNOWN' THEN
-		SELECT p.explanation INTO v_explanation FROM payonce.parked p WHERE p.id = p_id;
+		v_explanation := payonce.parked_explanation(payonce.task_cause(t),
+		    t.result IS NOT NULL, t.remote_request_id IS NOT NULL, payonce.unwanted(t));
 	END IF;
 	IF p_with_output THEN
 		v_output := (t.result->'output')::text;
@@ -321,8 +322,34 @@ BEGIN
 	   WHERE j.job_id = p_id AND a.client = c.name ORDER BY 1);
 END $$;
 
+-- Takes the input out of a body, and leaves an empty object in its place.  Each -> on a
+-- json value parses all of it, and the input may have 16 MiB.
+CREATE OR REPLACE FUNCTION payonce.api_split_body(INOUT body json, OUT input json)
+LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	m		record;
+	v_names		text[] := '{}';
+	v_values	json[] := '{}';
+BEGIN
+	FOR m IN SELECT * FROM json_each(body) LOOP
+		IF m.key = 'input' THEN
+			input := m.value;
+			IF json_typeof(input) = 'object' THEN
+				m.value := '{}';
+			END IF;
+		END IF;
+		v_names := v_names || m.key;
+		v_values := v_values || m.value;
+	END LOOP;
+	SELECT coalesce(json_object_agg(u.name, u.value), '{}') INTO body
+	  FROM unnest(v_names, v_values) u(name, value);
+END $$;
+
+-- p_body and p_input come from api_split_body().
 CREATE OR REPLACE FUNCTION payonce.api_enqueue(c payonce.api_client,
-    p_body json, p_key text) RETURNS bigint
+    p_body json, p_input json, p_key text) RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
@@ -335,8 +362,7 @@ BEGIN
 	    "priority": "number", "run_at": "string", "job_id": "number",
 	    "after": "array", "customer": "string"}');
 	PERFORM payonce.api_need_kind(c, p_body->>'kind');
-	PERFORM payonce.api_need_model(p_body->>'kind', p_body->>'model',
-	    p_body->'input');
+	PERFORM payonce.api_need_model(p_body->>'kind', p_body->>'model', p_input);
 	v_after := ARRAY(SELECT json_array_elements_text(
 	    (p_body->>'after')::json)::bigint);
 	PERFORM payonce.api_need_task(c, a) FROM unnest(v_after) a;
@@ -347,7 +373,7 @@ BEGIN
 		RAISE '"run_at" must be a time such as 2027-01-31T03:00:00Z'
 		    USING ERRCODE = 'invalid_parameter_value';
 	END IF;
-	v_id := payonce.enqueue_json(p_body->>'kind', p_body->'input',
+	v_id := payonce.enqueue_json(p_body->>'kind', p_input,
 	    p_body->>'model', p_key, coalesce((p_body->>'priority')::int, 100),
 	    (p_body->>'run_at')::timestamptz, (p_body->>'job_id')::bigint,
 	    v_after, payonce.api_customer(c, p_body->>'customer'));
@@ -401,54 +427,6 @@ BEGIN
 	RETURN to_jsonb(payonce.estimate_job(v_job, p_key));
 END $$;
 
--- Newest first.
-CREATE OR REPLACE FUNCTION payonce.api_list(c payonce.api_client,
-    p_query json) RETURNS jsonb
-LANGUAGE plpgsql STABLE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
-    SET enable_bitmapscan = off
-AS $$
-DECLARE
-	v_limit		int := coalesce((p_query->>'limit')::int, 50);
-	v_before	bigint := (p_query->>'before')::bigint;
-	v_job		bigint := (p_query->>'job_id')::bigint;
-	v_kind		text := p_query->>'kind';
-	v_status	payonce.task_status :=
-			    upper(p_query->>'status')::payonce.task_status;
-	v_ids		bigint[];
-BEGIN
-	PERFORM payonce.api_need_members(p_query, '{"limit": "string",
-	    "before": "string", "status": "string", "kind": "string",
-	    "job_id": "string"}');
-	IF v_limit NOT BETWEEN 1 AND 200 THEN
-		RAISE 'limit must be between 1 and 200'
-		    USING ERRCODE = 'invalid_parameter_value';
-	END IF;
-	v_before := coalesce(v_before, 9223372036854775807);
-	-- Each subquery looks up one row, whatever the planner expects.
-	IF v_job IS NULL THEN
-		v_ids := ARRAY(SELECT a.task_id FROM payonce.api_task a
-		    WHERE a.client BETWEEN c.name AND c.name
-		      AND (a.client, a.task_id) < (c.name, v_before)
-		      AND (SELECT t.status = v_status AND t.kind = v_kind
-			FROM payonce.generation_task t WHERE t.id = a.task_id) IS NOT FALSE
-		    ORDER BY a.client DESC, a.task_id DESC LIMIT v_limit + 1);
-	ELSE
-		v_ids := ARRAY(SELECT t.id FROM payonce.generation_task t
-		    WHERE t.job_id = v_job
-		      AND (t.id < v_before AND t.status = v_status AND t.kind = v_kind) IS NOT FALSE
-		      AND c.name = (SELECT a.client FROM payonce.api_task a WHERE a.task_id = t.id)
-		    ORDER BY -t.id LIMIT v_limit + 1);
-	END IF;
-	RETURN jsonb_build_object('tasks', ARRAY(SELECT payonce.api_task_json(c,
-		i, false) FROM unnest(v_ids[:v_limit]) i),
-	    'next', CASE WHEN cardinality(v_ids) > v_limit THEN concat(c.base,
-		'/tasks?limit=', v_limit, '&before=', v_ids[v_limit],
-		'&status=' || v_status, '&job_id=' || v_job,
-		'&kind=' || v_kind) END);
-END $$;
-
 -- Runs the operation with that operationId.  p_body is the request's body, or
 -- its query as an object.  p_token is the dedupe key where the client gives
 -- none, since the gateway repeats a transaction whose outcome it did not learn.
@@ -465,16 +443,20 @@ DECLARE
 	c	payonce.api_client := (p_client, p_customer, p_default_customer,
 		    p_kinds, p_base, p_reads_sql_orders);
 	v_body	json;
+	v_input	json;
+	v_key	text;
 	v_text	text;
 BEGIN
 	v_body := p_body::json;
-	IF p_key <> v_body->>'dedupe_key'
-	    OR btrim(coalesce(p_key, v_body->>'dedupe_key')) = '' THEN
+	IF p_operation = 'createTask' THEN
+		SELECT s.body, s.input INTO v_body, v_input FROM payonce.api_split_body(v_body) s;
+	END IF;
+	v_key := v_body->>'dedupe_key';
+	IF p_key <> v_key OR btrim(coalesce(p_key, v_key)) = '' THEN
 		RAISE 'give one Idempotency-Key or dedupe_key, and not an empty one'
 		    USING ERRCODE = 'invalid_parameter_value';
 	END IF;
-	p_key := format('api:%s:%s', c.name, coalesce(p_key,
-	    v_body->>'dedupe_key', 'unkeyed-' || p_token));
+	p_key := format('api:%s:%s', c.name, coalesce(p_key, v_key, 'unkeyed-' || p_token));
 	PERFORM set_config('payonce.api_client', c.name, true);
 	PERFORM payonce.call_refuse_foreign(c.name, p_words);
 	IF p_id IS NOT NULL THEN
@@ -485,7 +467,7 @@ BEGIN
 	END IF;
 	CASE p_operation
 	WHEN 'createTask' THEN
-		p_id := payonce.api_enqueue(c, v_body, p_key);
+		p_id := payonce.api_enqueue(c, v_body, v_input, p_key);
 	WHEN 'createJob' THEN
 		p_id := payonce.api_enqueue_job(c, v_body, p_key);
 	WHEN 'cancelTask' THEN
@@ -516,8 +498,7 @@ BEGIN
 		body := payonce.api_erase(c, v_body);
 	WHEN 'getFile' THEN
 		PERFORM payonce.refuse_purged(ARRAY[p_id]);
-		SELECT payonce.api_files(t)->p_file INTO body
-		  FROM payonce.generation_task t WHERE t.id = p_id;
+		body := payonce.api_files(payonce.task_without_input(p_id))->p_file;
 		IF body->>'path' IS NULL THEN
 			RAISE 'task % has no file %', p_id, p_file
 			    USING ERRCODE = 'no_data_found';

@@ -9,6 +9,22 @@
 --
 -- The other functions for calls are in calls/.
 
+-- For a function that takes a task's row.  Passing the whole row would load its input, which
+-- may have 16 MiB.
+CREATE OR REPLACE FUNCTION payonce.task_without_input(p_id bigint)
+RETURNS payonce.generation_task LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
+AS $$
+DECLARE
+	t	payonce.generation_task;
+BEGIN
+	SELECT * INTO t FROM payonce.generation_task g WHERE g.id = p_id;
+	t.input := NULL;
+	t.input_json := NULL;
+	t.sent_input := NULL;
+	RETURN t;
+END $$;
+
 -- Why nothing of a kind is sent, for longer than a caller can wait; NULL: it is.
 CREATE OR REPLACE FUNCTION payonce.call_hold(p_kind text, OUT reason text, OUT detail text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER

@@ -257,7 +257,8 @@ AS $$
 BEGIN
 	INSERT INTO payonce.task_exception
 	SELECT t.id FROM payonce.generation_task t WHERE t.id = p_task AND CASE
-	    WHEN t.finished_at IS NULL THEN payonce.is_stopped(t, payonce.stopped_work()) END
+	    WHEN t.finished_at IS NULL
+	    THEN payonce.is_stopped(payonce.task_without_input(t.id), payonce.stopped_work()) END
 	    ON CONFLICT (task_id) DO UPDATE SET awaits = NULL;
 	IF FOUND THEN
 		PERFORM pg_notify('payonce_new', '*');

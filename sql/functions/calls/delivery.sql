@@ -302,7 +302,8 @@ BEGIN
 		THEN 'FAILED' ELSE t.status::text END,
 	    CASE WHEN t.purged_at IS NOT NULL THEN 'purged'
 		-- The gateway explains a parked task by its cause.
-		WHEN t.status = 'OUTCOME_UNKNOWN' THEN payonce.parked_cause(t)
+		WHEN t.status = 'OUTCOME_UNKNOWN'
+		THEN payonce.parked_cause(payonce.task_without_input(t.id))
 		WHEN t.status <> 'PENDING' THEN t.reason END,
 	    t.detail, coalesce(t.result->'output', CASE t.status WHEN 'SUCCEEDED'
 		THEN t.result ELSE t.result->'error' END)::text,

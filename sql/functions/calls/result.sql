@@ -99,11 +99,11 @@ BEGIN
 		SELECT FROM payonce.run_call u WHERE (u.job_id, u.print, u.n, u.attempt) = (t.job_id,
 		    payonce.run_print_of(t.dedupe_key), payonce.run_n_of(t.dedupe_key), p_attempt)))
 	  FROM payonce.call_answers(NULL, p_client, p_task) a
-	  -- The planner expects 1,000 rows from a function.  If the joins did not name p_task, it
-	  -- would read every task, including its input.
+	  -- The planner expects 1,000 rows from a function.  If the join did not name p_task, it
+	  -- would read every call.
 	  JOIN payonce.call c ON c.id = a.call_id AND c.task_id = p_task
-	  JOIN payonce.generation_task t ON t.id = p_task
-	  LEFT JOIN payonce.call_result r ON r.task_id = t.id;
+	  CROSS JOIN payonce.task_without_input(p_task) t
+	  LEFT JOIN payonce.call_result r ON r.task_id = p_task;
 END $$;
 
 -- The client of the call that has this task and this random token, or NULL.
