@@ -193,6 +193,12 @@ provider_has_result_fetch(const struct provider *p)
 }
 
 bool
+provider_has_plain_status(const struct provider *p)
+{
+	return provider_has_result_fetch(p) && p->gateway.pending.body != NULL;
+}
+
+bool
 provider_has_find(const struct provider *p)
 {
 	return provider_has_list(p) && p->lookup_s > 0;

@@ -78,6 +78,8 @@ int		 provider_find_lag_s(const struct provider *);
 /* Whether a rate limit is a refusal, and no refusal may be billed. */
 bool		 provider_throttles_free(const struct provider *);
 bool		 provider_has_result_fetch(const struct provider *);
+/* Whether a poll never has output, and the file gives its form, as fal's. */
+bool		 provider_has_plain_status(const struct provider *);
 /* whether a lost request is looked up, and not only shown to a person */
 bool		 provider_has_find(const struct provider *);
 bool		 provider_has_key_check(const struct provider *);
