@@ -94,6 +94,10 @@ static const struct source	sources[] = {
 	{ hosts_sql, {
 	    { "host_seen_timestamp_seconds", "gauge", "host", "When a host "
 		"that has not shut down was last seen." } } },
+	{ "SELECT coalesce(sum(refusals), 0) AS gateway_overloaded_total FROM "
+	    "payonce.gateway_overload", {
+	    { "gateway_overloaded_total", "counter", "", "Requests that a "
+		"gateway refused after they had waited for their turn." } } },
 	{ finished_sql, {
 	    { "tasks_finished_total", "counter", "kind provider status",
 		"Tasks that ended after their request was sent." } } },

@@ -61,7 +61,8 @@ run 0 metrics
 silent
 well_formed
 told payonce_hosts_alive 0
-is 'the number of series' "$(grep -vc '^#' "$dir/out")" 2
+told payonce_gateway_overloaded_total 0
+is 'the number of series' "$(grep -vc '^#' "$dir/out")" 3
 
 # --- what is shipped speaks of names that exist -------------------------------
 for file in "$shipped/payonce.rules.yml" "$shipped/payonce-dashboard.json"; do
