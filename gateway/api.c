@@ -15,7 +15,7 @@
 #include "gateway/db_pipeline.h"
 #include "common/server/download.h"
 
-enum { WAIT_MAX_S = 300, POLL_MAX_MS = 500, QUERY_MAX = 1 << 20 };
+enum { WAIT_MAX_S = 300, QUERY_MAX = 1 << 20 };
 
 struct api_route {
 	enum evhttp_cmd_type	 method;
@@ -178,6 +178,9 @@ api_begin(struct call *c)
 	if (!find_route(c))
 		return false;
 	c->api.is_slow = api_is_upload(c->url) || is_erasure(c);
+	c->api.is_read = c->api.route->method == EVHTTP_REQ_GET ||
+	    strcmp(c->api.route->operation, "estimate") == 0;
+	c->api.awaits_job = strcmp(c->api.route->operation, "getJob") == 0;
 	if (c->api.is_slow && !is_encoded_text(c->url)) {
 		caller_fail(&c->caller, 400, "bad_input", "Names in the URL "
 		    "must be percent-encoded UTF-8, without NUL.");
@@ -261,16 +264,13 @@ on_result(void *arg, const PGresult *res)
 	struct call	*c = arg;
 
 	call_return(c);
-	if (res == NULL || call_is_refused(c, res) ||
-	    !caller_is_open(&c->caller))
+	if (res == NULL || turns_give_back(c, res) ||
+	    call_is_refused(c, res) || !caller_is_open(&c->caller))
 		return;
 	if (db_bool(res, 0, "is_running") && c->api.route->method ==
-	    EVHTTP_REQ_GET && mono_left_ms(c->api.wait_until) > 0) {
-		if (c->api.poll_ms < POLL_MAX_MS)
-			c->api.poll_ms += 10;
-		c->arrived_at = mono_now();	/* the database did respond */
-		c->due_at = mono_add_ms(c->arrived_at, c->api.poll_ms);
-	} else if (c->api.numbers[1][0] != '\0')
+	    EVHTTP_REQ_GET && mono_left_ms(c->api.wait_until) > 0)
+		api_wait_begin(c);
+	else if (c->api.numbers[1][0] != '\0')
 		send_file(c, res);
 	else
 		send_json(c, res);
@@ -290,15 +290,16 @@ send_operation(struct call *c)
 	    c->origin,
 	    c->api.numbers[0], c->api.numbers[1], buf_text(buf_left(&o->body) >
 	    0 ? &o->body : &o->input), o->key, c->token, buf_text(&o->words),
-	    rights != NULL && rights->reads_sql_orders ? "t" : "f" };
+	    rights != NULL && rights->reads_sql_orders ? "t" : "f",
+	    c->turn.may_skip ? "t" : "f" };
 
 	call_send(c, "SELECT *, body->>'url' AS url, "
 	    "body->>'path' AS path, body->>'type' AS type, body->>'status' IN "
 	    "('WAITING', 'PENDING', 'RUNNING', 'SUBMITTED') AS is_running "
 	    "FROM payonce.api_call($1, $2, $3, $4, string_to_array($5, ' '), "
 	    "$6 || '/payonce/v1', nullif($7, '')::bigint, nullif($8, '')::int, "
-	    "$9, $10, $11, string_to_array($12, ' '), $13)", 13, params, NULL,
-	    on_result);
+	    "$9, $10, $11, string_to_array($12, ' '), $13)"
+	    WHERE_IN_TIME("$14"), 14, params, NULL, on_result);
 	mem_free(others);
 }
 

@@ -10,6 +10,7 @@
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/text.h"
 #include "gateway/db_pipeline.h"
 #include "common/server/fetch.h"
 
@@ -24,10 +25,11 @@ static const struct {
 	[CALL_READ] = { "read", TO(ADMIT) | TO(STORE) | TO(QUEUE) |
 	    TO(RELAY) },
 	[CALL_ADMIT] = { "admit", TO(ADMITTING) | TO(AWAIT) | TO(FETCH) |
-	    TO(STORE) | TO(QUEUE) | TO(RELAY) },
+	    TO(STORE) | TO(QUEUE) | TO(RELAY) | TO(WATCH) },
 	[CALL_ADMITTING] = { "admitting", TO(ADMIT) },
 	[CALL_STORE] = { "store", TO(STORING) | TO(ADMIT) },
 	[CALL_STORING] = { "storing", TO(STORE) | TO(ADMIT) },
+	[CALL_WATCH] = { "watch", TO(ADMIT) },
 	[CALL_AWAIT] = { "await", TO(RESEND) | TO(FETCH) | TO(CLOSING) },
 	[CALL_RESEND] = { "resend", TO(AWAIT) | TO(CLOSING) },
 	[CALL_FETCH] = { "fetch", TO(ADMIT) | TO(AWAIT) | TO(CLOSING) },
@@ -129,16 +131,44 @@ call_new(struct gateway *g, struct evhttp_request *request, const char *client,
 	return c;
 }
 
+/* NULL: it belongs on the gateway's first connection. */
+static struct lane *
+current_lane(const struct call *c)
+{
+	if (c->api.is_read)
+		return &c->gateway->lanes[LANE_READ];
+	if (c->state == CALL_STORE || c->state == CALL_STORING)
+		return c->lane;
+	return NULL;
+}
+
+struct pipeline *
+call_pipeline(const struct call *c)
+{
+	const struct lane	*l = current_lane(c);
+
+	if (l == NULL || pipeline_is_unavailable(l->pipeline))
+		return c->gateway->pipeline;
+	return l->pipeline;
+}
+
+void
+call_request_turn(struct call *c)
+{
+	const struct lane	*l = current_lane(c);
+
+	if (l != NULL)
+		pipeline_request(l->pipeline);
+	pipeline_request(call_pipeline(c));
+}
+
 void
 call_send(struct call *c, const char *sql, int nparams,
     const char *const *params, const struct buf *bytes,
     pipeline_handler *handler)
 {
-	const bool	 is_large = c->state == CALL_STORE;
-
-	call_move(c, is_large ? CALL_STORING : CALL_ADMITTING);
-	pipeline_add(is_large ? c->lane->pipeline : c->gateway->pipeline, sql,
-	    nparams, params, bytes, handler, c);
+	call_move(c, c->state == CALL_STORE ? CALL_STORING : CALL_ADMITTING);
+	pipeline_add(call_pipeline(c), sql, nparams, params, bytes, handler, c);
 }
 
 void
@@ -244,9 +274,10 @@ call_is_refused(struct call *c, const PGresult *res)
 {
 	const char	*state = db_text(res, 0, "state");
 
+	c->turn.is_blocked = text_is_same(state, "55P03");
 	if (state == NULL)
 		return false;
-	if (strcmp(state, "55P03") == 0 || strncmp(state, "40", 2) == 0)
+	if (c->turn.is_blocked || strncmp(state, "40", 2) == 0)
 		c->due_at = mono_add_ms(mono_now(), RETRY_MS);
 	else if (caller_is_open(&c->caller))
 		refuse(c, state, db_text(res, 0, "message"));

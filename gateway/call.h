@@ -17,6 +17,16 @@
 
 #define HOLD_RETRY	"2"	/* seconds, for a hold that ends by itself */
 
+#define ADMIT_MS	15000	/* a caller waits that long for the database */
+
+/*
+ * Ends a statement that has one row, unless turns.c lets the database skip it.
+ * The parameter is turn.may_skip.  It is checked before any function runs.
+ */
+#define WHERE_IN_TIME(parameter)	" WHERE NOT " parameter " OR " \
+	"statement_timestamp() < nullif(current_setting(" \
+	"'payonce.turn_ends', true), '')::timestamptz"
+
 #define STREAM_LINK	"payonce-stream="	/* see replicate_stream.c */
 
 enum call_type {
@@ -30,6 +40,7 @@ enum call_state {
 	CALL_ADMITTING,		/* that statement is in flight */
 	CALL_STORE,		/* a large body waits for its lane */
 	CALL_STORING,		/* a part or its admission is in flight */
+	CALL_WATCH,		/* the task API waits for an end */
 	CALL_AWAIT,		/* it has a task, and replays or polls */
 	CALL_RESEND,		/* the task is parked: ask to requeue it */
 	CALL_FETCH,		/* result files are coming from the store */
@@ -50,9 +61,21 @@ struct api_call {
 	const struct api_route	*route;
 	char			 numbers[2][ID_TEXT];
 	struct mono		 wait_until;
+	int64_t			 awaited;	/* the id, in CALL_WATCH */
+	bool			 awaits_job;
 	int			 poll_ms;
+	bool			 is_polled;	/* by api_wait_fill() */
 	bool			 is_slow;	/* it takes LANE_API */
+	bool			 is_read;	/* it takes LANE_READ */
 	struct api_upload	 upload;
+};
+
+/* See turns.c. */
+struct turn {
+	struct queue		*queue;		/* until its result is there */
+	struct call		*next;
+	bool			 may_skip;	/* see WHERE_IN_TIME */
+	bool			 is_blocked;	/* by a lock or the barrier */
 };
 
 struct paid_call {
@@ -114,6 +137,7 @@ struct call {
 	char			 token[RECORDING_TOKEN];
 	char			 secret[CALLBACK_SECRET + 1];	/* callback */
 	struct lane		*lane;		/* from CALL_STORE on */
+	struct turn		 turn;
 	struct api_call		 api;
 	struct paid_call	 paid;
 	struct run_call		 run;
@@ -136,6 +160,10 @@ void	call_free(struct call *);
 void	call_move(struct call *, enum call_state);
 /* Whether the caller waits, and due_at has come. */
 bool	call_is_due(const struct call *);
+/* The connection for its next statement: its lane's, if that is available. */
+struct pipeline	*call_pipeline(const struct call *);
+/* Has that connection filled soon, and opens its lane if necessary. */
+void	call_request_turn(struct call *);
 /* Adds the call's statement to its pipeline, as pipeline_add() does. */
 void	call_send(struct call *, const char *sql, int nparams,
 	    const char *const *params, const struct buf *bytes,
@@ -174,6 +202,24 @@ void	life_on_next(struct gateway *, struct evhttp_connection *);
 /* This file of the artifacts directory has changed. */
 void	life_on_recording(struct gateway *, char *name);
 void	life_end(struct gateway *);
+
+/* turns.c */
+
+/* Whether the call has a statement for that connection now. */
+bool	turns_is_waiting(const struct call *, const struct pipeline *);
+/* Calls step, which adds the statement, for each call whose turn it is. */
+void	turns_fill(struct gateway *, struct pipeline *, struct queues *,
+	    void (*step)(struct call *));
+/* For a handler: true if the database has skipped it; it keeps its place. */
+bool	turns_give_back(struct call *, const PGresult *);
+void	turns_free(struct queues *);
+
+/* overload.c */
+
+/* Refuses the call if it has waited for more than ADMIT_MS. */
+void	overload_tick(struct call *);
+/* Adds the statements that count such refusals, and look for the barrier. */
+void	overload_fill(struct gateway *);
 
 /* call_sync.c: the statements that cover many calls */
 
@@ -233,6 +279,14 @@ int	api_read(struct call *);
 void	api_admit(struct call *);
 /* Whether the URL is that of POST /attachments. */
 bool	api_is_upload(const char *url);
+
+/* api_wait.c */
+
+/* Moves a call whose task or job is still running to CALL_WATCH. */
+void	api_wait_begin(struct call *);
+void	api_wait_tick(struct call *);
+/* Adds the statement for all such calls, if they use that connection. */
+void	api_wait_fill(struct gateway *, struct pipeline *);
 
 /* attachment.c */
 

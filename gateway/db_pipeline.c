@@ -21,7 +21,10 @@ enum {
 	PREPARED_MAX = 96,
 	ERROR_MAX = 1024,
 	SILENCE_MS = 20000,
-	RETRY_MS = 200
+	STALL_MS = 7500,	/* half of what a caller waits */
+	RETRY_MS = 200,
+	OPEN_MS = 1000,		/* calls wait for a further connection */
+	REOPEN_MS = 2000	/* after it could not be opened */
 };
 
 /* statement_timeout includes the time that a large request takes to arrive. */
@@ -53,6 +56,10 @@ struct pipeline {
 	bool			 is_verified;	/* not a foreign database */
 	char			 reported[ERROR_MAX];	/* in this outage */
 	bool			 has_error;
+	const struct pipeline	*first;		/* NULL: this is the first */
+	unsigned int		 epoch;		/* the first one's reconnects */
+	struct mono		 unavailable_at; /* set until it has opened */
+	struct mono		 sent_at, failed_at, stalled_at;
 	PQconninfoOption	*options;	/* until there is a db */
 	char			*password;
 	size_t			 bytes;
@@ -93,6 +100,25 @@ report(struct pipeline *p, const char *why)
 	(void)strlcpy(p->reported, line, sizeof(p->reported));
 }
 
+static bool
+is_stalled(const struct pipeline *p)
+{
+	return p->state == BUSY &&
+	    mono_diff_ms(mono_now(), p->sent_at) > STALL_MS;
+}
+
+static void
+back_off(struct pipeline *p)
+{
+	p->failed_at = mono_now();
+	if (!mono_is_set(p->unavailable_at)) {
+		await(p, BACKOFF, 0, RETRY_MS);
+		return;
+	}
+	p->unavailable_at = p->failed_at;
+	await(p, BACKOFF, 0, REOPEN_MS);
+}
+
 static void
 finish(struct pipeline *p)
 {
@@ -106,8 +132,10 @@ finish(struct pipeline *p)
 	}
 	p->count = p->answered = 0;
 	p->bytes = 0;
+	if (is_stalled(p))
+		p->stalled_at = mono_now();
 	/* The owner's transaction comes next, also on a read-only server. */
-	if (!was_verified && !p->has_error) {
+	if (!was_verified && !p->has_error && p->first == NULL) {
 		p->state = IDLE;
 		pipeline_request(p);
 		return;
@@ -122,9 +150,10 @@ finish(struct pipeline *p)
 		p->is_broken = true;
 	}
 	if (p->has_error)
-		await(p, BACKOFF, 0, RETRY_MS);
+		back_off(p);
 	else {
 		p->reported[0] = '\0';
+		p->unavailable_at = (struct mono){ 0 };
 		p->state = IDLE;
 		pipeline_request(p);
 	}
@@ -236,6 +265,8 @@ on_connected(void *arg, PGconn *db)
 
 	p->connector = NULL;
 	p->db = db;
+	if (p->first == NULL && PQstatus(db) == CONNECTION_OK)
+		p->epoch++;
 	if (database_refuses_login(db))
 		on_refusal(refusal_arg);
 	if (PQstatus(db) == CONNECTION_OK)
@@ -265,6 +296,11 @@ static void
 reconnect(struct pipeline *p)
 {
 	p->has_error = p->is_verified = false;
+	if (p->first != NULL) {
+		p->epoch = p->first->epoch;
+		if (!mono_is_set(p->unavailable_at))
+			p->unavailable_at = mono_add_ms(mono_now(), OPEN_MS);
+	}
 	forget_prepared(p);
 	p->connector = p->db == NULL && p->options != NULL ? connect_like(p) :
 	    connector_reset(p->base, p->db, on_connected, p);
@@ -282,7 +318,9 @@ on_io(evutil_socket_t fd, short what, void *arg)
 	struct pipeline	*p = arg;
 
 	(void)fd;
-	if (p->state == BACKOFF && p->is_broken)
+	if (p->state == BACKOFF && mono_is_set(p->unavailable_at))
+		p->state = UNOPENED;	/* until it is needed again */
+	else if (p->state == BACKOFF && p->is_broken)
 		reconnect(p);
 	else if (p->state == BACKOFF)
 		become_idle(p);
@@ -315,6 +353,11 @@ on_request(evutil_socket_t fd, short what, void *arg)
 	(void)what;
 	if (p->state != IDLE)
 		return;
+	/* This connection may be dead, or lead to the former primary. */
+	if (p->first != NULL && p->epoch != p->first->epoch) {
+		reconnect(p);
+		return;
+	}
 	if (p->is_verified)
 		p->fill(p->arg);
 	if (!p->is_verified || (p->count > 0 && !pipeline_is_full(p) &&
@@ -323,6 +366,7 @@ on_request(evutil_socket_t fd, short what, void *arg)
 		    NULL, on_identified, p);
 	if (p->count == 0)
 		return;
+	p->sent_at = mono_now();
 	if (p->is_broken || PQpipelineSync(p->db) == 0)
 		lose(p, PQerrorMessage(p->db));
 	else
@@ -353,13 +397,16 @@ pipeline_new(struct event_base *base, PGconn *db, void (*fill)(void *),
 }
 
 struct pipeline *
-pipeline_new_like(struct event_base *base, PGconn *db, void (*fill)(void *),
-    void *arg)
+pipeline_new_like(const struct pipeline *first, void (*fill)(void *), void *arg)
 {
-	struct pipeline	*p = pipeline_new(base, NULL, fill, arg);
+	struct pipeline	*p = pipeline_new(first->base, NULL, fill, arg);
 
-	if (p == NULL || ((p->options = PQconninfo(db)) != NULL &&
-	    (p->password = mem_strdup(PQpass(db))) != NULL))
+	if (p == NULL)
+		return NULL;
+	p->first = first;
+	p->options = PQconninfo(first->db);
+	p->password = mem_strdup(PQpass(first->db));
+	if (p->options != NULL && p->password != NULL)
 		return p;
 	pipeline_free(p);
 	return NULL;
@@ -472,6 +519,26 @@ bool
 pipeline_is_full(const struct pipeline *p)
 {
 	return p->count >= STATEMENTS_USUAL;
+}
+
+bool
+pipeline_is_unavailable(const struct pipeline *p)
+{
+	return mono_is_set(p->unavailable_at) &&
+	    !mono_is_before(mono_now(), p->unavailable_at);
+}
+
+bool
+pipeline_has_failed(const struct pipeline *p, struct mono since)
+{
+	return p->state == BACKOFF || mono_is_before(since, p->failed_at) ||
+	    (p->state == CONNECTING && p->first == NULL);
+}
+
+bool
+pipeline_has_stalled(const struct pipeline *p, struct mono since)
+{
+	return is_stalled(p) || mono_is_before(since, p->stalled_at);
 }
 
 bool

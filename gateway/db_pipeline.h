@@ -15,6 +15,7 @@
 #include <libpq-fe.h>
 
 #include "common/buf.h"
+#include "common/mono.h"
 
 struct pipeline;
 
@@ -27,8 +28,11 @@ typedef void	pipeline_handler(void *arg, const PGresult *);
 /* Takes over the connection. */
 struct pipeline	*pipeline_new(struct event_base *, PGconn *,
 		    void (*fill)(void *arg), void *arg);
-/* The same with a connection like that one, which opens when it is needed. */
-struct pipeline	*pipeline_new_like(struct event_base *, PGconn *,
+/*
+ * The same with a connection like the first one's, which opens when it is
+ * needed.  It connects again whenever the first one has.
+ */
+struct pipeline	*pipeline_new_like(const struct pipeline *first,
 		    void (*fill)(void *arg), void *arg);
 /*
  * Sets the function that any pipeline calls each time its login is refused, or
@@ -51,6 +55,12 @@ void	pipeline_add(struct pipeline *, const char *sql, int nparams,
 bool	pipeline_is_full(const struct pipeline *);
 /* The size of the parameters in this transaction so far. */
 size_t	pipeline_bytes(const struct pipeline *);
+/* Whether a further connection could not be opened, or is slow to open. */
+bool	pipeline_is_unavailable(const struct pipeline *);
+/* Whether a transaction or the connection has failed since that time. */
+bool	pipeline_has_failed(const struct pipeline *, struct mono since);
+/* Whether a transaction has been unanswered for many seconds since then. */
+bool	pipeline_has_stalled(const struct pipeline *, struct mono since);
 /* Whether no statement awaits its result. */
 bool	pipeline_is_idle(const struct pipeline *);
 

@@ -17,6 +17,7 @@
 #define IN_PROGRESS	"Request is still in progress"
 
 enum { RELAY_WAIT_MS = 60000, ID_POLL_MS = 250 };
+enum { BUSY_RELAYS = 4, BUSY_MS = 250 };
 
 static void
 on_relay(evutil_socket_t fd, short what, void *arg)
@@ -122,6 +123,42 @@ send_stored(struct call *c, const PGresult *res)
 		caller_fail(&c->caller, 400, "still_running", IN_PROGRESS);
 }
 
+/* They count as busy a little longer, or each that ends would be replaced. */
+static bool
+are_relays_busy(struct gateway *g)
+{
+	const struct mono	 now = mono_now();
+	const struct call	*c;
+	int			 relays = 0;
+
+	if (mono_is_before(now, g->relays_busy_until))
+		return true;
+	TAILQ_FOREACH(c, &g->calls, entry)
+		if ((c->state == CALL_QUEUE || c->state == CALL_RELAY) &&
+		    caller_is_open(&c->caller))
+			relays++;
+	if (relays < BUSY_RELAYS)
+		return false;
+	g->relays_busy_until = mono_add_ms(now, BUSY_MS);
+	return true;
+}
+
+/*
+ * fal's Python client polls ten times a second, and a relay costs ten times as
+ * much as the row.  A run's program must see what a rerun would replay.
+ */
+static bool
+spares_relay(const struct call *c, const PGresult *res)
+{
+	if (c->route.url.what != SERVED_POLL || c->run.name[0] != '\0' ||
+	    !provider_has_plain_status(c->route.provider))
+		return false;
+	if (!text_is_same(db_text(res, 0, "status"), "SUBMITTED") ||
+	    !text_is_same(db_text(res, 0, "request_id"), c->order.object))
+		return false;
+	return are_relays_busy(c->gateway);
+}
+
 static void
 on_authorized(void *arg, const PGresult *res)
 {
@@ -130,8 +167,8 @@ on_authorized(void *arg, const PGresult *res)
 	bool		 is_number, is_stored;
 
 	call_move(c, CALL_ADMIT);
-	if (res == NULL || call_is_refused(c, res) ||
-	    !caller_is_open(&c->caller))
+	if (res == NULL || turns_give_back(c, res) ||
+	    call_is_refused(c, res) || !caller_is_open(&c->caller))
 		return;
 	is_number = db_bool(res, 0, "is_number");
 	/* The whole account is its owner's, also what was made elsewhere. */
@@ -156,7 +193,8 @@ on_authorized(void *arg, const PGresult *res)
 	if (gemini_files_serve(c, res) || poll_cache_serve(c, res))
 		return;
 	is_stored = task != NULL && c->route.url.what != SERVED_FREE &&
-	    (is_number || is_delete_cancel(c) || c->run.only_replays);
+	    (is_number || is_delete_cancel(c) || c->run.only_replays ||
+	    spares_relay(c, res));
 	if (is_stored)
 		send_stored(c, res);
 	else if (is_number && task != NULL)
@@ -185,7 +223,8 @@ void
 free_call_admit(struct call *c)
 {
 	const char	*params[] = { c->client, c->order.object,
-			    buf_text(&c->order.words), NULL, c->run.attempt };
+			    buf_text(&c->order.words), NULL, c->run.attempt,
+			    c->turn.may_skip ? "t" : "f" };
 	char		 file[LINK_ID_MAX];
 
 	/* Veo's downloads need no owner, but a task may have a copy. */
@@ -198,6 +237,6 @@ free_call_admit(struct call *c)
 	poll_cache_note_delete(c);
 	call_send(c, "SELECT * FROM payonce.call_access($1, "
 	    "$2, string_to_array($3, ' '), $4) o LEFT JOIN LATERAL "
-	    "payonce.call_saved($1, o.object_task, $5) a ON true", 5,
-	    params, NULL, on_authorized);
+	    "payonce.call_saved($1, o.object_task, $5) a ON true"
+	    WHERE_IN_TIME("$6"), 6, params, NULL, on_authorized);
 }

@@ -21,9 +21,10 @@
 #include "common/sha256.h"
 #include "gateway/http/spool.h"
 
-#define ID_TEXT	24
+#define ID_TEXT		24
+#define CLIENT_MAX	64
 
-enum { LANE_MEDIUM, LANE_LARGE, LANE_API, LANES };
+enum { LANE_MEDIUM, LANE_LARGE, LANE_API, LANE_READ, LANES };
 
 struct pipeline;
 struct call;
@@ -32,12 +33,35 @@ struct keys;
 struct pass;
 struct reader;
 
+/* The calls that wait for one connection; see turns.c. */
+TAILQ_HEAD(queues, queue);
+
 /* See large_body.c. */
 struct lane {
 	struct gateway	*gateway;
 	struct reader	*reader;
 	struct pipeline	*pipeline;
+	struct queues	 queues;
 	struct mono	 stored_at;	/* of its last commit */
+};
+
+enum { OVERLOAD_NOTES = 16 };
+
+/* The log has named this client, and does not again until that time. */
+struct overload_note {
+	char		 client[CLIENT_MAX];
+	struct mono	 until;
+};
+
+/* See overload.c. */
+struct overload {
+	struct overload_note	 notes[OVERLOAD_NOTES];
+	int			 refusals;	/* not yet in the database */
+	int			 refusals_sent;
+	bool			 has_blocked_call;
+	struct mono		 check_at;	/* next, for the barrier */
+	struct mono		 barrier_at;	/* it was last seen up */
+	struct mono		 barrier_log_at;
 };
 
 struct vendor_key {
@@ -67,8 +91,11 @@ struct gateway {
 	char			 host[256];	/* payonced's name for it */
 
 	struct pipeline		*pipeline;
+	struct queues		 queues;
 	struct lane		 lanes[LANES];
-	struct mono		 now;		/* of the pipeline's fill */
+	struct overload		 overload;
+	struct mono		 now;		/* of the fill or the tick */
+	struct mono		 relays_busy_until;	/* see free_call.c */
 	bool			 is_flush_due;
 	bool			 is_tick_due;	/* a flush that can wait */
 	struct mono		 filled_at;	/* the last transaction */
@@ -96,7 +123,6 @@ struct gateway {
 #define HTTP_PARKED		424
 #define HTTP_OVER_BUDGET	402
 
-#define CLIENT_MAX		64
 #define API_PREFIX		"/payonce/"
 #define GATEWAY_IDLE_S		60
 #define GATEWAY_INPUT_MAX	(16u << 20)	/* as in payonce.enqueue() */

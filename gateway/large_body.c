@@ -4,7 +4,8 @@
  * A lane has a thread that reads bodies, and a database connection that stores
  * them.  Both begin with its first call.  One lane takes the bodies up to a
  * megabyte, such as an agent's transcript, and another the rest.  A third has
- * the task API's uploads and erasures.
+ * the task API's uploads and erasures, and a fourth its reads and estimates.
+ * While a lane cannot connect, its calls use the gateway's first connection.
  */
 #include <fcntl.h>
 #include <pthread.h>
@@ -103,6 +104,8 @@ lane_of(const struct call *c)
 {
 	if (c->api.is_slow)
 		return &c->gateway->lanes[LANE_API];
+	if (c->api.is_read)
+		return &c->gateway->lanes[LANE_READ];
 	return &c->gateway->lanes[c->order.size > MEDIUM_MAX ? LANE_LARGE :
 	    LANE_MEDIUM];
 }
@@ -115,7 +118,8 @@ lane_read(struct call *c, void (*work)(struct call *),
 	const struct job	 job = { c, work, done };
 
 	/* A small compressed body may be a large one. */
-	if (!c->api.is_slow && header_encoding(c->caller.request) != NULL &&
+	if (l == &c->gateway->lanes[LANE_MEDIUM] &&
+	    header_encoding(c->caller.request) != NULL &&
 	    c->order.size >= MEDIUM_MAX / 8)
 		l = &c->gateway->lanes[LANE_LARGE];
 	if (l->reader == NULL)
@@ -129,7 +133,7 @@ lane_enter(struct call *c)
 {
 	call_move(c, CALL_STORE);
 	c->lane = lane_of(c);
-	pipeline_request(c->lane->pipeline);
+	call_request_turn(c);
 }
 
 void

@@ -3,6 +3,7 @@
  *
  *   READ --> ADMIT <--> ADMITTING            its statement is in flight
  *            ADMIT <--> STORE <--> STORING   a large body, in its lane
+ *            ADMIT <--> WATCH                the task API waits for an end
  *            ADMIT ---> QUEUE ---> RELAY     a free call
  *            ADMIT <--> RELAY                a callback is confirmed
  *            ADMIT <--> FETCH                a result's files are elsewhere
@@ -39,7 +40,7 @@
  *
  * Each transaction is built from the current state of the list.  It reports
  * the callers that have left before it admits new ones, so a retry always finds
- * the call that it replaces.
+ * the call that it replaces.  turns.c chooses the calls that get a statement.
  */
 #include <string.h>
 
@@ -48,11 +49,9 @@
 #include "gateway/db_pipeline.h"
 
 enum {
-	ADMIT_MS = 15000,	/* a caller waits that long for the database */
 	RECENT_MS = 100,
 	BUSY_CALLS = 6,		/* so many recent calls in flight */
-	BUSY_MS = 30,		/* between two transactions of ticks */
-	LANE_BYTES = 2 << 20	/* a transaction takes no call after so many */
+	BUSY_MS = 30		/* between two transactions of ticks */
 };
 
 /* Its admission is in flight in a lane, and will need a report of its end. */
@@ -87,8 +86,7 @@ step_admit(struct call *c)
 		[CALL_STREAMLINK] = replicate_stream_admit
 	};
 
-	if (!call_is_due(c) || pipeline_is_full(c->gateway->pipeline) ||
-	    repeats_unreported(c))
+	if (repeats_unreported(c))
 		return;
 	if (c->run.step != RUN_NONE)
 		run_admit(c);
@@ -117,20 +115,24 @@ waited_ms(const struct call *c)
 static void
 tick_admit(struct call *c)
 {
-	/* Reading a large body takes long, and is not the database's delay. */
-	if (waited_ms(c) > ADMIT_MS &&
-	    mono_diff_ms(mono_now(), c->read_at) > ADMIT_MS)
-		caller_fail(&c->caller, 503, "database_away", "payonce's "
-		    "database does not respond. Retry, with the same "
-		    "Idempotency-Key if there was one.");
+	if (c->api.is_read && call_is_due(c))
+		call_request_turn(c);
+	overload_tick(c);
 }
 
 static void
 tick_store(struct call *c)
 {
-	pipeline_request(c->lane->pipeline);
-	if (mono_diff_ms(mono_now(), c->lane->stored_at) > ADMIT_MS)
-		tick_admit(c);
+	call_request_turn(c);
+	if (mono_diff_ms(c->gateway->now, c->lane->stored_at) > ADMIT_MS)
+		overload_tick(c);
+}
+
+static void
+tick_watch(struct call *c)
+{
+	api_wait_tick(c);
+	overload_tick(c);
 }
 
 /*
@@ -158,21 +160,21 @@ tick_queue(struct call *c)
 }
 
 /*
- * fill and fill_lane add the call's own statement to a transaction.
- * call_sync.c has those for all calls in AWAIT, RESEND and CLOSING.  The step
- * of READ is in request_body.c.  is_busy: the handler of a statement has the
- * call.
+ * fill adds the call's own statement to a transaction.  call_sync.c has those
+ * for all calls in AWAIT, RESEND and CLOSING, and api_wait.c that for WATCH.
+ * The step of READ is in request_body.c.  is_busy: the handler of a statement
+ * has the call.
  */
 static const struct {
 	void	(*fill)(struct call *);
-	void	(*fill_lane)(struct call *);
 	void	(*tick)(struct call *);
 	bool	 is_busy;
 } steps[CALL_STATES] = {
 	[CALL_ADMIT] = { .fill = step_admit, .tick = tick_admit },
 	[CALL_ADMITTING] = { .is_busy = true },
-	[CALL_STORE] = { .fill_lane = step_store, .tick = tick_store },
+	[CALL_STORE] = { .fill = step_store, .tick = tick_store },
 	[CALL_STORING] = { .is_busy = true },
+	[CALL_WATCH] = { .tick = tick_watch },
 	[CALL_AWAIT] = { .tick = tick_await },
 	[CALL_RESEND] = { .tick = tick_await },
 	[CALL_FETCH] = { .tick = tick_await },
@@ -180,22 +182,33 @@ static const struct {
 	[CALL_CLOSING] = { .is_busy = true }
 };
 
+static void
+step(struct call *c)
+{
+	steps[c->state].fill(c);
+}
+
+/* What any connection does for the calls that use it. */
+static void
+fill_calls(struct gateway *g, struct pipeline *p, struct queues *queues)
+{
+	struct call	*c;
+
+	api_wait_fill(g, p);
+	TAILQ_FOREACH(c, &g->calls, entry)
+		if (c->state == CALL_STORE && attachment_is_abandoned(c) &&
+		    call_pipeline(c) == p && !pipeline_is_full(p))
+			attachment_drop(c);
+	turns_fill(g, p, queues, step);
+}
+
 void
 life_fill_lane(void *arg)
 {
 	struct lane	*l = arg;
-	struct call	*c;
 
 	l->gateway->now = mono_now();
-	TAILQ_FOREACH(c, &l->gateway->calls, entry) {
-		if (c->lane != l || pipeline_is_full(l->pipeline))
-			continue;
-		if (attachment_is_abandoned(c))
-			attachment_drop(c);
-		else if (steps[c->state].fill_lane != NULL && call_is_due(c) &&
-		    pipeline_bytes(l->pipeline) < LANE_BYTES)
-			steps[c->state].fill_lane(c);
-	}
+	fill_calls(l->gateway, l->pipeline, &l->queues);
 }
 
 /*
@@ -230,7 +243,7 @@ life_fill(void *arg)
 			    CALLER_UNDELIVERED;
 			recent += c->caller.state == CALLER_WAITING &&
 			    mono_diff_ms(g->now, c->arrived_at) < RECENT_MS;
-		} else if (c->state == CALL_ADMIT && call_is_due(c)) {
+		} else if (turns_is_waiting(c, g->pipeline)) {
 			waiting++;
 			needs_flush |= !g->has_lease || c->order.object !=
 			    NULL || buf_left(&c->order.words) > 0;
@@ -256,6 +269,7 @@ life_fill(void *arg)
 			download_save(c);
 		}
 	count_send(g);
+	overload_fill(g);
 	if (g->is_flush_due) {
 		call_sync_closes(g);
 		call_sync_objects(g);
@@ -263,9 +277,7 @@ life_fill(void *arg)
 		call_sync_polls(g);
 	}
 	g->is_flush_due = false;
-	TAILQ_FOREACH(c, &g->calls, entry)
-		if (steps[c->state].fill != NULL)
-			steps[c->state].fill(c);
+	fill_calls(g, g->pipeline, &g->queues);
 }
 
 void
@@ -274,6 +286,7 @@ life_tick(struct gateway *g)
 	const struct mono	 now = mono_now();
 	struct call		*c, *next;
 
+	g->now = now;
 	for (c = TAILQ_FIRST(&g->calls); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, entry);
 		caller_tick(&c->caller);
@@ -310,6 +323,9 @@ life_end(struct gateway *g)
 		next = TAILQ_NEXT(c, entry);
 		call_free(c);
 	}
+	turns_free(&g->queues);
+	for (int i = 0; i < LANES; i++)
+		turns_free(&g->lanes[i].queues);
 }
 
 void

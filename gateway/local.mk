@@ -3,6 +3,7 @@ noinst_LIBRARIES += libgateway.a
 libgateway_a_SOURCES = \
 	gateway/answer.c \
 	gateway/api.c \
+	gateway/api_wait.c \
 	gateway/attachment.c \
 	gateway/call.c \
 	gateway/call.h \
@@ -39,6 +40,7 @@ libgateway_a_SOURCES = \
 	gateway/lifecycle.c \
 	gateway/monitor.c \
 	gateway/order.c \
+	gateway/overload.c \
 	gateway/paid_call.c \
 	gateway/paid_group.c \
 	gateway/pass.c \
@@ -85,6 +87,7 @@ libgateway_a_SOURCES = \
 	gateway/run/unlisted_path.c \
 	gateway/run/upload.c \
 	gateway/stop.c \
+	gateway/turns.c \
 	gateway/verb.c
 EXTRA_DIST += gateway/README.md
 

@@ -46,7 +46,8 @@ on_admitted(void *arg, const PGresult *res)
 {
 	struct call	*c = arg;
 
-	if (!paid_call_return(c, res) || call_is_refused(c, res))
+	if (!paid_call_return(c, res) || turns_give_back(c, res) ||
+	    call_is_refused(c, res))
 		return;
 	if (db_text(res, 0, "call_id") == NULL)
 		lane_enter(c);
@@ -85,6 +86,9 @@ send_open(struct call *c, const char *input)
 {
 	struct gateway		*g = c->gateway;
 	const struct order	*o = &c->order;
+	/* The last part of a large body has just been stored. */
+	const bool		 may_skip = c->turn.may_skip &&
+				    c->state == CALL_ADMIT;
 	char			 reclaim[ID_TEXT], waited[ID_TEXT];
 	const char		*params[] = { g->number, g->host, c->client,
 				    o->print, o->key, c->route.kind->name,
@@ -94,7 +98,7 @@ send_open(struct call *c, const char *input)
 				    c->token, c->route.kind->prefix,
 				    buf_text(&o->rivals),
 				    c->route.is_prefixed ? "t" : "f",
-				    o->identity };
+				    o->identity, may_skip ? "t" : "f" };
 
 	if (!paid_call_leave(c))
 		return;
@@ -106,7 +110,8 @@ send_open(struct call *c, const char *input)
 	    "CASE $15 WHEN '' THEN $4 ELSE payonce.call_fingerprint($4, $5, "
 	    "$14, string_to_array($15, ' '), $16) END, "
 	    "$5, $6, $7, $8, $9, $10, $11, string_to_array($12, ' '), $13, "
-	    "$18, $17)", 17, params, &o->envelope, on_admitted);
+	    "$19, $17)" WHERE_IN_TIME("$18"), 18, params, &o->envelope,
+	    on_admitted);
 }
 
 /* A retry of a large call attaches without storing its body again. */
@@ -161,7 +166,7 @@ paid_call_store(struct call *c)
 	else if (!c->gateway->has_lease)
 		call_move(c, CALL_ADMIT);
 	else {
-		pipeline_add(c->lane->pipeline, sql, 4, params, &part,
+		pipeline_add(call_pipeline(c), sql, 4, params, &part,
 		    on_lane_used, c->lane);
 		send_open(c, buf_text(&input));
 	}

@@ -354,10 +354,12 @@ proceed(struct call *c)
 		refuse_body(c, c->error);
 	else if (c->type != CALL_API)
 		proceed_provider_call(c);
-	else if (c->order.spool != NULL || c->api.is_slow)
+	else if (!c->api.is_read && (c->order.spool != NULL || c->api.is_slow))
 		lane_enter(c);
-	else
+	else {
 		call_move(c, CALL_ADMIT);
+		call_request_turn(c);
+	}
 }
 
 static void

@@ -7,6 +7,8 @@ TESTS += tests/gateway/t_layers.sh
 TESTS += tests/gateway/t_keys.py tests/gateway/t_routing.py
 CI_TESTS += tests/gateway/t_clients.sh
 CI_TESTS += tests/gateway/t_stopping.py
+CI_TESTS += tests/gateway/t_turns.py tests/gateway/t_fal_polls.py
+TESTS += tests/gateway/t_api_costs.py
 CI_TESTS += tests/gateway/t_erase.py
 CI_TESTS += tests/gateway/t_large.py tests/gateway/t_launcher.py
 TESTS += tests/gateway/t_joint.py tests/gateway/t_runs.py
@@ -60,6 +62,7 @@ EXTRA_DIST += \
 	tests/gateway/serve.sh \
 	tests/gateway/t_addresses.py \
 	tests/gateway/t_api.py \
+	tests/gateway/t_api_costs.py \
 	tests/gateway/t_callback_kills.py \
 	tests/gateway/t_callbacks.py \
 	tests/gateway/t_choice.py \
@@ -67,6 +70,7 @@ EXTRA_DIST += \
 	tests/gateway/t_ended.py \
 	tests/gateway/t_erase.py \
 	tests/gateway/t_exact.py \
+	tests/gateway/t_fal_polls.py \
 	tests/gateway/t_gateway.sh \
 	tests/gateway/t_hosts.py \
 	tests/gateway/t_joint.py \
@@ -92,4 +96,5 @@ EXTRA_DIST += \
 	tests/gateway/t_stopping.py \
 	tests/gateway/t_timers.sh \
 	tests/gateway/t_trouble.py \
+	tests/gateway/t_turns.py \
 	tests/gateway/t_vendors.py

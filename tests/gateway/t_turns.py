@@ -1,0 +1,293 @@
+"""A crowd at the gateway delays only itself, and a refusal names its cause.
+
+The database is made slow, or stopped at a gate, for the orders of one customer and for lists.
+"""
+
+import http.client
+import json
+import re
+import select
+import threading
+import unittest
+import uuid
+
+from harness import installation, processes
+from harness.testcase import TestCase
+from mocks.server import Scripted
+
+LATER = {"kind": "chat", "input": {}, "run_at": "2999-01-01T00:00:00Z"}
+# Its customer has a limit of 0, so it stays queued.
+JOB = {"steps": {"a": {"kind": "picture", "input": {"prompt": "a"}}}, "customer": "broke"}
+PROBES = """
+    CREATE SEQUENCE public.gate MINVALUE 0;
+    CREATE SEQUENCE public.job_reads;
+    CREATE SEQUENCE public.wait_polls;
+    CREATE FUNCTION public.pass_gate() RETURNS void LANGUAGE plpgsql AS $$ BEGIN
+        WHILE (SELECT last_value FROM public.gate) = 1 LOOP PERFORM pg_sleep(0.01); END LOOP;
+    END $$;
+    CREATE FUNCTION public.delay_order() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        PERFORM public.pass_gate(), pg_sleep(split_part(NEW.customer, ' ', 2)::float);
+        RETURN NEW;
+    END $$;
+    CREATE TRIGGER delay_order BEFORE INSERT ON payonce.generation_task
+        FOR EACH ROW WHEN (NEW.customer LIKE 'crowd %') EXECUTE FUNCTION public.delay_order();
+    SELECT payonce.set_customer_limit('broke', 0)"""
+# A statement that each of these functions runs first.
+HOOKS = {
+    "api_list": "PERFORM public.pass_gate();",
+    "api_job_json": "PERFORM nextval('public.job_reads');",
+    "api_ended": "PERFORM nextval('public.wait_polls');",
+}
+
+
+def send(path, body=None, client="ann", **headers):
+    """Sends a request, and returns without its response."""
+    connection = http.client.HTTPConnection("127.0.0.1", host.port, timeout=120)
+    if not re.match("/v1/|/healthz|/readyz", path):
+        path = "/payonce/v1" + path
+    headers |= {"authorization": "Bearer " + site.keys[client], "content-type": "application/json"}
+    data = json.dumps(body) if isinstance(body, dict) else body
+    connection.request("GET" if body is None else "POST", path, data, headers)
+    return connection
+
+
+def receive(connection):
+    response = connection.getresponse()
+    response.text = response.read().decode()
+    response.json = json.loads(response.text) if response.text.startswith("{") else None
+    connection.close()
+    return response
+
+
+def call(*args, **options):
+    response = receive(send(*args, **options))
+    assert response.status < 300, (args, response.text)
+    return response.json
+
+
+def chat(client="ann", padding=0, **headers):
+    content = f"tag{uuid.uuid4().int % 10**9} " + "x" * padding
+    body = {"model": "gpt-4o-mini", "messages": [{"role": "user", "content": content}]}
+    return send("/v1/chat/completions", body, client, **headers)
+
+
+def is_answered(connection):
+    return bool(select.select([connection.sock], [], [], 0)[0])
+
+
+def count(sequence):
+    return int(db.execute(f"SELECT last_value FROM public.{sequence}"))
+
+
+def set_gate(is_closed):
+    db.execute("SELECT setval('public.gate', %s)", int(is_closed))
+
+
+def await_gate():
+    processes.wait(lambda: db.rows("SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "a call at the gate")
+
+
+def connections():
+    return len(db.rows("SELECT FROM pg_stat_activity WHERE usename = 'gateway'"))
+
+
+def disconnect():
+    db.execute("SELECT count(pg_terminate_backend(pid, 60000)) FROM pg_stat_activity WHERE usename = 'gateway'")
+
+
+def refusals():
+    return int(re.search(r"(?m)^payonce_gateway_overloaded_total (\d+)$", host.payonce("metrics")[1])[1])
+
+
+class Case(TestCase):
+    def setUp(self):
+        self.log_start = host.log.stat().st_size
+        self.addCleanup(set_gate, False)
+
+    def log(self):
+        return host.log.read_bytes()[self.log_start :].decode()
+
+    def crowd(self, size, seconds):
+        """Orders that take so long each.  The first is held at the gate, and the others wait behind it."""
+        self.customer = f"crowd {seconds} {self.id()}"
+        set_gate(True)
+        crowd = [send("/tasks", LATER | {"customer": self.customer})]
+        await_gate()
+        return crowd + [send("/tasks", LATER | {"customer": self.customer}) for _ in range(size - 1)]
+
+    def transactions(self):
+        """How many of the crowd's orders each one had."""
+        query = "SELECT count(*) AS n FROM payonce.generation_task WHERE customer = %s GROUP BY created_at"
+        return [row["n"] for row in db.rows(query, self.customer)]
+
+
+class Turns(Case):
+    def test_reads_are_not_in_front_of_orders_and_paid_calls(self):
+        call("/tasks")
+        set_gate(True)
+        reads = [send("/tasks")]
+        await_gate()
+        reads += [send("/tasks") for _ in range(60)]
+        reads += [send("/estimate", LATER | {"input": {"text": "x" * size}}) for size in (1, 100000)]
+        task = call("/tasks", LATER)["id"]
+        call("/tasks", LATER | {"input": {"text": "x" * 100000}})
+        self.assertEqual(receive(chat()).status, 200)
+        self.assertEqual(call(f"/tasks/{task}/cancel", {})["status"], "CANCELED")
+        call("/readyz")
+        self.assertFalse(any(map(is_answered, reads)))
+        reads.append(send(f"/tasks/{task}"))
+        set_gate(False)
+        responses = [receive(read) for read in reads]
+        self.assertEqual({response.status for response in responses}, {200})
+        self.assertEqual(responses[-1].json["status"], "CANCELED")
+
+    def test_other_clients_and_operations_overtake_a_crowd(self):
+        crowd = self.crowd(60, 0.05)
+        others = [send("/tasks", LATER, "bob"), send("/jobs", JOB), chat("bob"), chat()]
+        call("/healthz")
+        set_gate(False)
+        order, job, *chats = map(receive, others)
+        tasks = [order.json["id"], job.json["tasks"][0]["id"], *(int(r.headers["x-payonce-task"]) for r in chats)]
+        ordered = [receive(connection).json["id"] for connection in crowd]
+        self.assertEqual(len(set(ordered)), 60)
+        self.assertLess(sum(task < max(tasks) for task in ordered), 20)
+        # A quarter of a second has room for no more, so neither does the lease wait longer.
+        self.assertLessEqual(max(self.transactions()), 6)
+        self.assertEqual(sum(self.transactions()), 60)
+
+    def test_slow_paid_calls_are_each_bought_once(self):
+        self.customer = f"crowd 0.1 {self.id()}"
+        crowd = [chat(**{"idempotency-key": f"slow{n}", "x-payonce-customer": self.customer}) for n in range(12)]
+        self.assertEqual({receive(connection).status for connection in crowd}, {200})
+        self.assertLessEqual(max(self.transactions()), 3)
+        self.assertEqual(sum(self.transactions()), 12)
+
+    def test_a_lone_burst_shares_transactions(self):
+        crowd = self.crowd(100, 0)
+        call("/healthz")
+        set_gate(False)
+        self.assertEqual({receive(connection).status for connection in crowd}, {201})
+        self.assertLess(len(self.transactions()), 50)
+
+    def test_a_read_sees_what_was_acknowledged(self):
+        for _ in range(20):
+            path = f"/tasks/{call('/tasks', LATER)['id']}"
+            self.assertEqual(call(path)["status"], "PENDING")
+            call(path + "/cancel", {})
+            self.assertEqual(call(path)["status"], "CANCELED")
+
+    def test_one_connection_is_enough(self):
+        db.execute("ALTER ROLE gateway CONNECTION LIMIT 1")
+        self.addCleanup(db.execute, "ALTER ROLE gateway CONNECTION LIMIT -1")
+        disconnect()
+        path = f"/tasks/{call('/tasks', LATER)['id']}"
+        wait = send(path + "?wait=100")
+        self.assertEqual(call(path)["status"], "PENDING")
+        call("/tasks", LATER | {"input": {"text": "x" * 100000}})
+        call("/attachments", b"x" * (3 << 20))
+        self.assertEqual(receive(chat(padding=1500000)).status, 200)
+        call(path + "/cancel", {})
+        self.assertEqual(receive(wait).json["status"], "CANCELED")
+        db.execute("ALTER ROLE gateway CONNECTION LIMIT -1")
+        processes.wait(lambda: call(path) and connections() > 1, "reads to get their connection back")
+
+
+class Waits(Case):
+    def test_a_wait_reads_its_job_only_at_the_start_and_the_end(self):
+        jobs = [call("/jobs", JOB)["id"] for _ in range(30)]
+        reads = count("job_reads")
+        waits = [send(f"/jobs/00{job}?wait=300") for job in jobs]
+        processes.wait(lambda: count("job_reads") >= reads + 30)
+        polls = count("wait_polls")
+        processes.wait(lambda: count("wait_polls") >= polls + 20)
+        self.assertEqual(count("job_reads"), reads + 30)
+        db.execute("SELECT payonce.cancel_job(%s)", jobs[0])
+        self.assertEqual(receive(waits[0]).json["status"], "CANCELED")
+        self.assertEqual(count("job_reads"), reads + 31)
+        self.assertFalse(any(map(is_answered, waits[1:])))
+        for wait in waits:
+            wait.close()
+
+    def test_a_wait_runs_out(self):
+        self.assertEqual(call(f"/jobs/{call('/jobs', JOB)['id']}?wait=1")["status"], "RUNNING")
+
+
+class Webhooks(Case):
+    def test_concurrency_is_a_setting(self):
+        released = threading.Event()
+        self.addCleanup(released.set)
+        endpoints = {name: Scripted(lambda _: released.wait() and (204, {}, "")) for name in ("usual", "wide")}
+        for name in endpoints:
+            host.write_secret(f"webhook-{name}", "whsec_" + "A" * 32)
+        host.configure(f"""webhook usual {{ url = "{endpoints["usual"].url}"  events = {{task.canceled}} }}
+            webhook wide {{ url = "{endpoints["wide"].url}"  events = {{task.canceled}}  concurrency = 6 }}""")
+        host.payonce("reload")
+        slots = "SELECT kinds->>'webhook-usual' || ' ' || (kinds->>'webhook-wide') FROM payonce.host"
+        self.assertEqual(processes.wait(lambda: db.execute(slots)), "4 6")
+        db.execute("SELECT payonce.cancel(payonce.enqueue('chat', '{}')) FROM generate_series(1, 8)")
+        processes.wait(lambda: [len(endpoint.seen) for endpoint in endpoints.values()] == [4, 6], "the deliveries")
+        self.assertRegex(host.payonce("status")[1], r"in use \(6\); raise its\s+`concurrency`")
+
+
+class Refusals(Case):
+    def test_a_crowd_is_told_of_its_overload(self):
+        before = refusals()
+        crowd = self.crowd(90, 0.25)
+        set_gate(False)
+        call("/tasks", LATER, "bob")
+        self.assertEqual(receive(chat("bob")).status, 200)
+        self.assertFalse(is_answered(crowd[-1]))
+        refused = [response for response in map(receive, crowd) if response.status != 201]
+        self.assertEqual(
+            {(r.status, r.json["type"], r.headers["Retry-After"]) for r in refused},
+            {(503, "urn:payonce:overloaded", "2")},
+        )
+        self.assertEqual(sum(self.transactions()), len(crowd) - len(refused))
+        processes.wait(lambda: refusals() == before + len(refused), "the metric")
+        self.assertEqual(re.findall(r"overloaded: requests of client (\w+)", self.log()), ["ann"])
+
+    def test_a_wait_for_the_barrier_names_the_failover(self):
+        """The database is on a new timeline, and no host has noticed that."""
+        before = refusals()
+        frozen = processes.freeze([processes.look_up(host.supervisor.pid)])
+        self.addCleanup(processes.thaw, frozen)
+        db.execute("UPDATE payonce.incarnation SET timeline = timeline + 1")
+        self.addCleanup(db.execute, "UPDATE payonce.incarnation SET timeline = timeline - 1")
+        calls = [chat(), chat(**{"idempotency-key": "lost"}), send("/tasks/999999"), send("/v1/predictions/lost")]
+        for response in map(receive, calls):
+            self.assertEqual((response.status, response.headers["Retry-After"]), (503, "2"))
+            self.assertIn("failover", response.text)
+            self.assertNotRegex(response.text, "respond|overloaded")
+        self.assertEqual(self.log().count("after a failover"), 1)
+        self.assertNotRegex(self.log(), "respon[ds]e?;|does not respond|overloaded")
+        self.assertEqual(refusals(), before)
+
+    def test_an_outage_is_no_overload(self):
+        before = refusals()
+        path = f"/tasks/{call('/tasks', LATER)['id']}"
+        polls = count("wait_polls")
+        calls = [send(path + "?wait=300")]
+        processes.wait(lambda: count("wait_polls") > polls)
+        db.execute("ALTER ROLE gateway NOLOGIN")
+        self.addCleanup(db.execute, "ALTER ROLE gateway LOGIN")
+        disconnect()
+        calls += [send(path), send("/tasks", LATER), send("/attachments", b"x"), chat()]
+        for response in map(receive, calls):
+            self.assertEqual(response.status, 503)
+            self.assertRegex(response.text, "database_away.*does not respond")
+        db.execute("ALTER ROLE gateway LOGIN")
+        call(path)
+        self.assertEqual(refusals(), before)
+
+
+if __name__ == "__main__":
+    with installation.temporary(lease=120) as site:
+        site.create()
+        db = site.db
+        host = site.add_host("one")
+        host.wait_until_ready()
+        db.execute(PROBES)
+        for name, hook in HOOKS.items():
+            text = db.execute("SELECT pg_get_functiondef(%s::regproc)", f"payonce.{name}")
+            db.execute(text.replace("\nBEGIN\n", f"\nBEGIN\n{hook}\n", 1))
+        unittest.main(warnings="ignore")
