@@ -32,6 +32,7 @@ EXTRA_DIST += \
 	tests/bench/bench_batch_large.py \
 	tests/bench/bench_batch_pace.py \
 	tests/bench/bench_batch_text.py \
+	tests/bench/bench_busy.py \
 	tests/bench/bench_commands.py \
 	tests/bench/bench_failover.py \
 	tests/bench/bench_history.py \
@@ -54,4 +55,5 @@ EXTRA_DIST += \
 	tests/bench/peer/package.json \
 	tests/bench/portkey/gateway.mjs \
 	tests/bench/portkey/package.json \
+	tests/bench/read_task.cjs \
 	tests/bench/waiting_sdks.cjs
