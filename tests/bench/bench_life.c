@@ -24,7 +24,7 @@ static void	life_beside(int64_t tasks, int in_flight);
 static void	life_print_ratio(const char *, int in_flight, int64_t *ratio);
 static void	life_start_release(struct rig *, const char *build);
 static double	life_run(int64_t tasks, int in_flight, bool has_tls,
-		    const char *budget, const char *release);
+		    bool reuses, const char *budget, const char *release);
 static double	life_cpu_s(pid_t);
 static double	life_workers_s(struct rig *, const char *word);
 static double	life_server_s(struct rig *);
@@ -47,25 +47,32 @@ life_beside(int64_t tasks, int in_flight)
 	const char *previous = getenv("PREVIOUS");
 	int64_t to_peer[LIFE_TURNS], to_previous[LIFE_TURNS];
 	int64_t to_dbos[LIFE_TURNS], to_budget[LIFE_TURNS];
-	double ours, budgeted, theirs, dbos;
+	int64_t reused_to_peer[LIFE_TURNS];
+	double ours, budgeted, reused, theirs, dbos;
 	size_t i;
 
-	(void)life_run(tasks, in_flight, false, "", NULL);
+	(void)life_run(tasks, in_flight, false, false, "", NULL);
 	for (i = 0; i < LIFE_TURNS; i++) {
-		budgeted = life_run(tasks, in_flight, true, LIFE_BUDGET, NULL);
-		ours = life_run(tasks, in_flight, true, "", NULL);
+		budgeted = life_run(tasks, in_flight, true, false, LIFE_BUDGET,
+		    NULL);
+		reused = life_run(tasks, in_flight, true, true, "", NULL);
+		ours = life_run(tasks, in_flight, true, false, "", NULL);
 		theirs = bench_peer("graphile", tasks, in_flight);
 		dbos = bench_peer("dbos", tasks, in_flight);
 		if (theirs <= 0 || dbos <= 0)
 			return;
 		to_peer[i] = (int64_t)(ours * 1000 / theirs);
+		reused_to_peer[i] = (int64_t)(reused * 1000 / theirs);
 		to_dbos[i] = (int64_t)(ours * 1000 / dbos);
 		to_budget[i] = (int64_t)(ours * 1000 / budgeted);
 		if (previous != NULL)
 			to_previous[i] = (int64_t)(ours * 1000 /
-			    life_run(tasks, in_flight, true, "", previous));
+			    life_run(tasks, in_flight, true, false, "",
+			    previous));
 	}
 	life_print_ratio("graphile-worker", in_flight, to_peer);
+	life_print_ratio("graphile-worker, with reuse_connections", in_flight,
+	    reused_to_peer);
 	life_print_ratio("DBOS", in_flight, to_dbos);
 	life_print_ratio("itself with a budget", in_flight, to_budget);
 	if (previous != NULL)
@@ -107,8 +114,8 @@ life_start_release(struct rig *r, const char *build)
 
 /* Returns the tasks a second.  release is another build directory, or NULL. */
 static double
-life_run(int64_t tasks, int in_flight, bool has_tls, const char *budget,
-    const char *release)
+life_run(int64_t tasks, int in_flight, bool has_tls, bool reuses,
+    const char *budget, const char *release)
 {
 	struct rig *r = bench_open(rig_printf("kind image { provider = fal "
 	    "model = \"fal-ai/flux/dev\" concurrency = %d }\n%s", in_flight,
@@ -116,6 +123,8 @@ life_run(int64_t tasks, int in_flight, bool has_tls, const char *budget,
 	struct bench_cpu cpu;
 	double s;
 
+	if (reuses)
+		r->fal_more = "reuse_connections = yes";
 	if (has_tls)
 		rig_mock_use_tls(r);
 	if (release != NULL)
@@ -129,8 +138,8 @@ life_run(int64_t tasks, int in_flight, bool has_tls, const char *budget,
 	    "payonce.generation_task WHERE status = 'SUCCEEDED'");
 	cpu = bench_cpu_read(r);
 	s = (double)bench_drain(r, "image", tasks) / 1e6;
-	bench_print(rig_printf("whole lives, %s, %d in flight%s%s",
-	    has_tls ? "TLS" : "HTTP", in_flight,
+	bench_print(rig_printf("whole lives, %s, %d in flight%s%s%s",
+	    has_tls ? "TLS" : "HTTP", in_flight, reuses ? ", reused" : "",
 	    budget[0] != '\0' ? ", budget" : "",
 	    release != NULL ? ", previous" : ""),
 	    "%.0f tasks/s (%lld in %.2f s)",

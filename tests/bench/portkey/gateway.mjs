@@ -1,6 +1,6 @@
 // gateway.mjs SANDBOX PAYONCE [tls [GROUPS]] - chat completions sent directly,
 // through payonce's gateway, the previous one and Portkey's, by turns.  PARTS in
-// the environment selects among: aims after cpu short sizes beside distant budget burst.
+// the environment selects among: aims after cpu short reuse sizes beside distant budget burst.
 // CALLS is the number that each of 16 callers makes in a turn, and AT_ONCE
 // that of the simultaneous calls in the table of aims.
 import assert from "node:assert/strict";
@@ -68,9 +68,9 @@ const sandboxes = { payonce: sandbox(dir, payonce), previous:
 const eachSandbox = (make) => Object.fromEntries(Object.entries(sandboxes).map(
     ([name, one]) => [name, make(one)]));
 
-async function configure(url, more = "") {
+async function configure(url, more = "", settings = "") {
 	ways.direct = vendor = url;
-	const text = `provider openai_chat { base = "${vendor}"
+	const text = `provider openai_chat { base = "${vendor}" ${settings}
 	    ${tls ? `ca_file = "${dir}/../bundle.pem"` : ""}
 	    ${groups ? `tls_groups = "${groups}"` : ""} }
 	    kind chat { provider = openai_chat  concurrency = 1000 }
@@ -296,6 +296,12 @@ const parts = {
 		    (way) => latency(15, way, 30, true));
 		await byTurns("one call, ms:", all, (way) => latency(15, way), 50);
 		await byTurns("calls/s, 16 callers:", all, rate);
+	},
+	async reuse() {
+		await configure(nearby, "", "reuse_connections = yes");
+		await byTurns("calls/s, 16 callers, with reuse_connections:",
+		    ["payonce", "portkey"], rate);
+		await configure(nearby);
 	},
 	async sizes() {
 		for (const [name, count, rest] of [
