@@ -42,6 +42,20 @@ put_filter(struct buf *path, const char *s, size_t len)
 	return rc != 0 ? rc : buf_puts(path, ")))");
 }
 
+/* "*[!A][!B]", without "*[".  In a lax path, [*] of an object is itself. */
+static int
+put_filters(struct buf *path, const char *s)
+{
+	const char	*end;
+
+	while (*s == '!' && (end = strstr(s, "][!")) != NULL) {
+		if (put_filter(path, s, (size_t)(end - s)) != 0)
+			return PO_ENOMEM;
+		s = end + strlen("][");
+	}
+	return put_filter(path, s, strlen(s) - 1);
+}
+
 static int
 put_segment(struct buf *path, const char *s)
 {
@@ -50,7 +64,7 @@ put_segment(struct buf *path, const char *s)
 	if (strcmp(s, "*") == 0)
 		return buf_puts(path, "[*]");
 	if (strncmp(s, "*[", 2) == 0 && s[len - 1] == ']')
-		return put_filter(path, s + 2, len - 3);
+		return put_filters(path, s + 2);
 	if (len > 0 && len < 9 && strspn(s, "0123456789") == len &&
 	    (len == 1 || *s != '0'))
 		return buf_printf(path, "[%s]", s);
@@ -279,6 +293,8 @@ chat_put_rules(const struct provider *p, const struct desc *d, struct buf *out)
 	    put_words(out, "complete", &a->complete) != 0 ||
 	    put_words(out, "truncated", &a->truncated) != 0 ||
 	    put_words(out, "refused", &a->refused) != 0 ||
+	    (a->media_models.count > 0 &&
+	    put_words(out, "media_models", &a->media_models) != 0) ||
 	    put_text(out, "thought_end", a->thought_end) != 0 ||
 	    put_text(out, "thought_start", a->thought_start) != 0 ||
 	    put_text(out, "url", url != NULL ? url->values[0] : NULL) != 0 ||

@@ -370,6 +370,7 @@ const struct provider_key provider_keys[] = {
 	KEY("answer.complete", words, answer.complete),
 	KEY("answer.truncated", words, answer.truncated),
 	KEY("answer.refused", words, answer.refused),
+	KEY("answer.media_models", words, answer.media_models),
 	KEY("answer.thought_start", one_word, answer.thought_start),
 	KEY("answer.thought_end", one_word, answer.thought_end),
 
@@ -862,7 +863,7 @@ read_artifact(struct reading *r, const char *text, void *ret)
 	return selector_parse(rest, strlen(rest), &a->selector, &r->why);
 }
 
-/* A selector of the answer, or '{input:/pointer}' of the task's input. */
+/* A selector of the answer, 'sum:/pointer', or '{input:/pointer}'. */
 static int
 figure_parse(struct reading *r, const char *text, size_t len,
     struct cost_term *ret)
@@ -872,6 +873,11 @@ figure_parse(struct reading *r, const char *text, size_t len,
 	if (ret->is_input) {
 		text += 7;
 		len -= 8;
+	}
+	ret->is_sum = strncmp(text, "sum:/", 5) == 0;
+	if (ret->is_sum) {
+		text += 4;
+		len -= 4;
 	}
 	return selector_parse(text, len, &ret->selector, &r->why);
 }

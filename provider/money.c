@@ -83,6 +83,45 @@ cost_read(const struct cost_rules *c, const struct task_context *task,
 	return read_currency(c, view, ret_currency);
 }
 
+/* Takes off the price of the units that the rate NAME_free allows. */
+static int
+deduct_allowance(const struct rates *rates, const char *name, const char *each,
+    char part[DECIMAL_MAX])
+{
+	char key[DECIMAL_MAX + sizeof("_free")], allowed[DECIMAL_MAX];
+	int rc = 0;
+
+	(void)snprintf(key, sizeof(key), "%s_free", name);
+	if (!rates_get(rates, key, allowed))
+		return 0;
+	rc = num_decimal_mul(allowed, each, allowed, DECIMAL_MAX);
+	if (rc < 0)
+		return rc;
+	if (decimal_is_above(part, allowed)) {
+		rc = num_decimal_mul(allowed, "-1", allowed, DECIMAL_MAX);
+		if (rc < 0)
+			return rc;
+		return num_decimal_add(part, allowed, part, DECIMAL_MAX);
+	}
+	memcpy(part, "0", 2);
+	return 0;
+}
+
+/* The rate "requests" is a fee for each, unless the response counts them. */
+static int
+add_request_fee(const struct cost_rules *c, const struct rates *rates,
+    char *sum)
+{
+	char fee[DECIMAL_MAX];
+
+	for (size_t i = 0; i < c->usages.count; i++)
+		if (strcmp(c->usages.v[i].name, "requests") == 0)
+			return 0;
+	if (!rates_get(rates, "requests", fee))
+		return 0;
+	return decimal_add_times(sum, 1, fee);
+}
+
 /* Listed rates for what cost.usage names: seconds, images, units. */
 static int
 add_units(const struct provider *p, const struct task_context *task,
@@ -96,10 +135,15 @@ add_units(const struct provider *p, const struct task_context *task,
 	for (i = 0; i < rates->count; i++) {
 		(void)snprintf(name, sizeof(name), "%.*s",
 		    (int)rates->names[i].len, rates->names[i].at);
+		if (strcmp(name, "balance") == 0 &&
+		    !listed_counts_balance(p, task))
+			continue;
 		if (!rates_get(rates, name, each) ||
 		    (rc = price_usage(&p->cost, name, each, task, view,
 		    has_result, part, sizeof(part))) == PO_ENOENT)
 			continue;
+		if (rc == 0)
+			rc = deduct_allowance(rates, name, each, part);
 		if (rc < 0 || (rc = decimal_add_times(sum, 1, part)) < 0)
 			return rc;
 		/* A result for no units may have been billed in another way. */
@@ -107,6 +151,8 @@ add_units(const struct provider *p, const struct task_context *task,
 		    !decimal_is_above(each, "0"))
 			result = 0;
 	}
+	if (result == 0 && has_result)
+		return add_request_fee(&p->cost, rates, sum);
 	return result;
 }
 
@@ -383,6 +429,33 @@ price_usage(const struct cost_rules *c, const char *usage, const char *each,
 	return rc < 0 ? rc : num_decimal_mul(ret, each, ret, cap);
 }
 
+/* PO_ENOENT: the selector finds nothing. */
+static int
+sum_values(const struct selector *selector, const struct view *view, char *ret,
+    size_t cap)
+{
+	struct selector_walk w;
+	struct jtext v = { 0 };
+	char *text = NULL;
+	bool is_header = false;
+	int rc = PO_ENOENT;
+
+	(void)snprintf(ret, cap, "0");
+	selector_walk_init(&w, selector, view);
+	while (selector_next(&w, &v, &is_header)) {
+		if (jtext_type(v) == JTEXT_NULL)
+			continue;
+		rc = jtext_dup_text(v, &text);
+		if (rc < 0)
+			return rc;
+		rc = num_decimal_add(ret, text, ret, cap);
+		mem_free(text);
+		if (rc < 0)
+			return rc;
+	}
+	return rc;
+}
+
 static int
 term_value(const struct cost_term *term, const struct task_context *task,
     const struct view *view, bool has_result, char *ret, size_t cap)
@@ -400,10 +473,13 @@ term_value(const struct cost_term *term, const struct task_context *task,
 		    task->input != NULL ? task->input_len : 4, &input);
 		input_view.body = jtext_of(&input);
 	}
-	if (rc == 0)
-		rc = selector_text(&term->selector, term->is_input ?
-		    &input_view : view, &text);
-	if (rc == 0)
+	if (term->is_input)
+		view = &input_view;
+	if (rc == 0 && term->is_sum)
+		rc = sum_values(&term->selector, view, ret, cap);
+	else if (rc == 0)
+		rc = selector_text(&term->selector, view, &text);
+	if (rc == 0 && !term->is_sum)
 		rc = num_decimal_mul(text, "1", ret, cap);
 	mem_free(text);
 	buf_done(&input);

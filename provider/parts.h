@@ -200,6 +200,7 @@ struct cost_term {
 	char		*name;		/* of a usage, else NULL */
 	struct selector	 selector;
 	bool		 is_input;	/* of the task's input */
+	bool		 is_sum;	/* of all that the selector finds */
 };
 
 struct cost_terms {
@@ -316,6 +317,7 @@ struct answer_rules {
 	struct selectors	 text, delta, tool, arguments, embedding;
 	struct selectors	 refusal, stop;
 	struct words		 complete, truncated, refused;
+	struct words		 media_models;
 	char			*thought_start, *thought_end;
 };
 
@@ -596,6 +598,12 @@ struct slice	listed_entry(const struct provider *, const char *model,
 struct slice	listed_resells(struct slice vendor);
 /* Takes the next name off such a list. */
 bool		listed_next_name(struct slice *list, struct slice *ret);
+/*
+ * Whether the usage "balance", which is money, is in the currency of the
+ * model's rates.  A block's attribute "yuan" names hosts at which it is not.
+ */
+bool		listed_counts_balance(const struct provider *,
+		    const struct task_context *);
 /* The model's entry in the shipped block VENDOR-SUFFIX. */
 struct slice	listed_supplement(const struct provider *, const char *suffix,
 		    const char *model);

@@ -44,19 +44,32 @@ is_wildcard(const char *segment)
 
 /* For "*[!MEMBER]", which must be true, and "*[!MEMBER=TEXT]"; "*" is any. */
 static bool
-has_member(const char *condition, struct jtext element)
+has_member(const char *condition, size_t len, struct jtext element)
 {
 	char name[128] = "", *text = name;
 	struct jtext v = { 0 };
 
-	(void)snprintf(name, sizeof(name), "%.*s", (int)strlen(condition) - 1,
-	    condition);
+	(void)snprintf(name, sizeof(name), "%.*s", (int)len, condition);
 	(void)strsep(&text, "=");
 	v = jtext_child(element, name);
 	if (text != NULL && strcmp(text, "*") == 0)
 		return !jtext_is_empty(v);
 	return text != NULL ? jtext_is(v, text) :
 	    jtext_type(v) == JTEXT_BOOL && v.at[0] == 't';
+}
+
+/* The same for any condition of "*[!A][!B]". */
+static bool
+has_any_member(const char *conditions, struct jtext element)
+{
+	const char *end = NULL;
+
+	while ((end = strstr(conditions, "][!")) != NULL) {
+		if (has_member(conditions, (size_t)(end - conditions), element))
+			return true;
+		conditions = end + strlen("][!");
+	}
+	return has_member(conditions, strlen(conditions) - 1, element);
 }
 
 static bool
@@ -67,7 +80,7 @@ wildcard_takes(const char *segment, struct jtext element)
 	if (segment[1] == '\0')
 		return true;
 	if (segment[2] == '!')
-		return !has_member(segment + 3, element);
+		return !has_any_member(segment + 3, element);
 	/* The quotes take as much room as the brackets. */
 	type = jtext_child(element, "type");
 	return jtext_type(type) == JTEXT_STRING &&

@@ -30,6 +30,9 @@ static const char	inexact[] = "the vendor may bill more units than the "
 			    "request states";
 static const char	guessed[] = "payonce can only guess how many units the "
 			    "vendor will bill";
+/* payonce.unbilled_caveat() has the same text. */
+static const char	unbilled[] = "payonce can only guess the cost, and the "
+			    "vendor states no bill";
 
 struct bound_rule {
 	char		 text[RULE_MAX];
@@ -338,6 +341,27 @@ bound_priced(const struct provider *p, const struct task_context *task,
 		bound_units(p, task, input, t, b);
 }
 
+/* Whether the provider file and the list can yield a bill for this request. */
+static bool
+may_be_billed(const struct provider *p, const struct task_context *task,
+    struct jtext input)
+{
+	struct rate_query	 q = listed_query(p, task, "", 0);
+	struct rates		 rates;
+	const char		*currency;
+	char			 each[DECIMAL_MAX];
+
+	if (p->cost.format != NULL || p->cost.values.count > 0 ||
+	    cost_price_for(&p->cost, task) != NULL)
+		return true;
+	q.input = input;
+	pricelist_rates(listed_entry(p, task->model, &currency), &q, &rates);
+	for (size_t i = 0; i < p->cost.usages.count; i++)
+		if (rates_get(&rates, p->cost.usages.v[i].name, each))
+			return true;
+	return rates.formula_kind == FORMULA_COST;
+}
+
 /* The model's documented maximum replaces a guessed or missing amount. */
 static void
 bound_request(const struct provider *p, const struct task_context *task,
@@ -356,6 +380,9 @@ bound_request(const struct provider *p, const struct task_context *task,
 		b->caveat = NULL;
 		b->is_listed = false;
 	}
+	b->is_unbilled = b->caveat == guessed && !may_be_billed(p, task, input);
+	if (b->is_unbilled)
+		b->caveat = unbilled;
 }
 
 static enum formula_kind
@@ -429,7 +456,8 @@ provider_bound_caveat(const struct provider *p, const char *model)
 bool
 provider_guesses_bound(const struct provider *p, const char *model)
 {
-	return provider_bound_caveat(p, model) == guessed;
+	return provider_bound_caveat(p, model) == guessed &&
+	    (p->cost.format != NULL || provider_states_bill(p, model));
 }
 
 bool
@@ -439,6 +467,7 @@ provider_states_bill(const struct provider *p, const char *model)
 					    .created_us = INT64_MAX };
 	const struct rate_query		 q = listed_query(p, &task, "", 0);
 	const char			*currency;
+	struct slice			 entry;
 	struct rates			 rates;
 
 	if (p->cost.values.count > 0 || cost_price_for(&p->cost, &task) != NULL)
@@ -447,7 +476,11 @@ provider_states_bill(const struct provider *p, const char *model)
 	if (slice_is(provider_vendor(p), "x-ai") ||
 	    slice_is(provider_vendor(p), "perplexity"))
 		return true;
-	pricelist_rates(listed_entry(p, model, &currency), &q, &rates);
+	entry = listed_entry(p, model, &currency);
+	for (size_t i = 0; i < p->cost.usages.count; i++)
+		if (pricelist_has_rate(entry, p->cost.usages.v[i].name))
+			return true;
+	pricelist_rates(entry, &q, &rates);
 	return rates.count > 0;
 }
 

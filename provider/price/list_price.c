@@ -4,10 +4,12 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/text.h"
 #include "provider/parts.h"
 #include "provider/price/pricing.h"
 #include "provider/price/usage.h"
@@ -261,6 +263,31 @@ listed_entry(const struct provider *p, const char *model,
 		c->slots[i].currency = *ret_currency;
 	}
 	return entry;
+}
+
+bool
+listed_counts_balance(const struct provider *p, const struct task_context *task)
+{
+	const char		*base = p->base;
+	struct slice		 block, hosts, host;
+	struct url_parts	 url;
+
+	/* The operator's own rates are in the operator's currency. */
+	(void)provider_listing(p, task->model, &block);
+	if (block.at == NULL)
+		return true;
+	if (!text_is_same(p->cost.currency.code, "USD"))
+		return false;
+	if (task->origin != NULL)
+		base = task->origin;
+	if (url_split(base, &url) != 0)
+		return false;
+	hosts = pricelist_attribute(block, "yuan");
+	while (listed_next_name(&hosts, &host))
+		if (host.len == url.host_len &&
+		    strncasecmp(host.at, url.host, host.len) == 0)
+			return false;
+	return true;
 }
 
 struct slice

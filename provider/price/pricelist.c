@@ -269,27 +269,74 @@ pricelist_formula_kind(struct slice model)
 	return best;
 }
 
-/* Among the choices, "*" is any value and "-" is none. */
-static bool
-input_matches(struct jtext input, struct slice pointer, struct slice choices)
+bool
+pricelist_has_rate(struct slice model, const char *name)
 {
-	struct slice	 choice;
-	struct jtext	 v;
-	char		 path[256];
+	struct slice	 word;
 
-	(void)snprintf(path, sizeof(path), "%.*s", (int)pointer.len,
-	    pointer.at);
-	v = json_at(input, path + 1);
+	while ((word = slice_word(&model)).len > 0)
+		if (slice_is(slice_until(&word, '='), name) && word.len > 0)
+			return true;
+	return false;
+}
+
+/* A member's value without its quotes; empty if it has none. */
+static struct jtext
+stated_value(struct jtext object, const char *path)
+{
+	struct jtext	 v = json_at(object, path);
+
 	if (jtext_type(v) == JTEXT_STRING)
 		v = (struct jtext){ v.at + 1, v.len - 2 };
 	else if (jtext_type(v) <= JTEXT_NULL ||
 	    (jtext_type(v) == JTEXT_ARRAY && jtext_is_empty(v)))
 		v.len = 0;
+	return v;
+}
+
+/* Among the choices, "*" is any value and "-" is none. */
+static bool
+is_chosen(struct jtext v, struct slice choices)
+{
+	struct slice	 choice;
+
 	while ((choice = slice_until(&choices, ',')).len > 0)
 		if (slice_is(choice, v.len > 0 ? "*" : "-") || (choice.len ==
 		    v.len && strncasecmp(choice.at, v.at, v.len) == 0))
 			return true;
 	return false;
+}
+
+/* One element's value suffices.  "-" holds only if no element has any. */
+static bool
+elements_match(struct jtext array, const char *path, struct slice choices)
+{
+	struct jtext_iter	 it;
+	struct jtext		 element, v;
+	bool			 has_value = false;
+
+	jtext_iter_init(&it, array);
+	while (!it.is_object && jtext_iter_next(&it, NULL, &element)) {
+		v = stated_value(element, path);
+		if (v.len > 0 && is_chosen(v, choices))
+			return true;
+		has_value |= v.len > 0;
+	}
+	return !has_value && is_chosen((struct jtext){ "", 0 }, choices);
+}
+
+/* One segment of the pointer may be "*", for the elements of an array. */
+static bool
+input_matches(struct jtext input, struct slice pointer, struct slice choices)
+{
+	char	 path[256], *star;
+
+	slice_copy(pointer, path, sizeof(path));
+	star = strstr(path + 1, "/*/");
+	if (star == NULL)
+		return is_chosen(stated_value(input, path + 1), choices);
+	*star = '\0';
+	return elements_match(json_at(input, path + 1), star + 3, choices);
 }
 
 /* retirement.c reads the notes. */

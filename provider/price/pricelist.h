@@ -92,6 +92,8 @@ double		rates_number(const struct rates *, const char *name);
 void		pricelist_format(double, char ret[DECIMAL_MAX]);
 /* The most exact formula that the entry has for any request. */
 enum formula_kind pricelist_formula_kind(struct slice model);
+/* Whether the entry has this rate for any request. */
+bool		pricelist_has_rate(struct slice model, const char *name);
 /* PO_ENOENT: the input lacks a factor; PO_EINVAL: it is malformed. */
 int		formula_value(struct slice, struct jtext input,
 		    char ret[DECIMAL_MAX]);

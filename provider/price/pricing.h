@@ -30,6 +30,7 @@ struct bound {
 	const char	*caveat;	/* why it may be exceeded, or NULL */
 	bool		 is_listed;	/* amount is the model's formula */
 	bool		 has_tools;	/* that run at the vendor */
+	bool		 is_unbilled;	/* a guess that no bill will replace */
 	/* The guess, or else the amount, is also an estimate. */
 	bool		 is_by_unit;
 	char		 tariff[TARIFF_TEXT];
@@ -76,7 +77,7 @@ int		 provider_bound(const struct provider *,
 /* Why no request for the model (NULL: any) has a firm bound, or NULL. */
 const char	*provider_bound_caveat(const struct provider *,
 		    const char *model);
-/* Whether that is because payonce can only guess their bounds. */
+/* Whether that is because payonce can only guess, until a bill comes. */
 bool		 provider_guesses_bound(const struct provider *,
 		    const char *model);
 /* Whether its responses state a cost, or units that have a price. */

@@ -10,6 +10,20 @@
 #include "provider/parts.h"
 #include "provider/price/pricing.h"
 
+/* In an entry, the lines after this one price further requests. */
+static const char	amendments[] = "\t# same tariff\n";
+
+/* The shipped files have gained these since 0.12, whose digests must match. */
+static const struct {
+	const char	*name, *member;
+} later_usages[] = {
+	{ "balance", "quota" },
+	{ "source", "input_seconds" },
+	{ "pictures", "input_image_count" },
+	{ "megapixels_in", "image_input_megapixel_count" },
+	{ "megapixels", "image_output_megapixel_count" }
+};
+
 /* FNV-1a. */
 static void
 add_byte(uint64_t *hash, char byte)
@@ -55,7 +69,13 @@ add_entry(uint64_t *hash, struct slice entry)
 {
 	struct slice	 piece = { entry.at, 0 };
 	bool		 is_comment = false;
+	const char	*end = NULL;
 
+	if (entry.len > 0)
+		end = memmem(entry.at, entry.len, amendments,
+		    strlen(amendments));
+	if (end != NULL)
+		entry.len = (size_t)(end - entry.at);
 	for (size_t i = 0; i < entry.len; i++) {
 		const char	 c = entry.at[i];
 
@@ -74,12 +94,29 @@ add_entry(uint64_t *hash, struct slice entry)
 	add_slice(hash, without_maximum(piece));
 }
 
+static bool
+is_later_usage(const struct cost_term *term)
+{
+	const struct selector	*s = &term->selector;
+
+	if (term->name == NULL || s->count == 0)
+		return false;
+	for (size_t i = 0; i < sizeof(later_usages) / sizeof(*later_usages);
+	    i++)
+		if (strcmp(term->name, later_usages[i].name) == 0 && strcmp(
+		    s->segments[s->count - 1], later_usages[i].member) == 0)
+			return true;
+	return false;
+}
+
 static void
 add_terms(uint64_t *hash, const struct cost_terms *terms)
 {
 	for (size_t i = 0; i < terms->count; i++) {
 		const struct selector	*s = &terms->v[i].selector;
 
+		if (is_later_usage(&terms->v[i]))
+			continue;
 		add_slice(hash, slice_of(s->header));
 		for (size_t n = 0; n < s->count; n++)
 			add_slice(hash, slice_of(s->segments[n]));

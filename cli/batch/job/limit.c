@@ -66,6 +66,11 @@ explain_bounds(const struct batch *b, const struct bounds *bounds,
 		    "dearer rows can exceed it. If you know the most that a "
 		    "row costs, %s lets more run", estimate);
 		note(b, out, text);
+	} else if (bounds->weakest == BOUNDS_UNBILLED) {
+		(void)snprintf(text, sizeof(text), "the cost of a row is only "
+		    "a guess, and payonce will get no bill for it. A limit "
+		    "counts that guess, or more with %s", estimate);
+		note(b, out, text);
 	} else if (bounds->weakest == BOUNDS_STATED)
 		note(b, out, "a limit holds only if no row costs more than "
 		    "its estimate");

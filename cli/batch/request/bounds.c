@@ -38,6 +38,8 @@ classify(const struct survey *s, const struct bound *bound)
 {
 	if (bound->amount[0] == '\0')
 		return s->is_stated ? BOUNDS_STATED : BOUNDS_UNKNOWN;
+	if (bound->is_unbilled && !s->is_stated)
+		return BOUNDS_UNBILLED;
 	if (bound->guess[0] != '\0')
 		return s->is_stated ? BOUNDS_STATED : bound->caveat != NULL ?
 		    BOUNDS_GUESSED : BOUNDS_MAXIMUM;

@@ -13,7 +13,8 @@ enum bounds_class {
 	BOUNDS_OPEN,
 	BOUNDS_UNKNOWN,		/* no price, steps, or no configuration here */
 	BOUNDS_STATED,		/* as good as a person's estimate */
-	BOUNDS_GUESSED
+	BOUNDS_GUESSED,
+	BOUNDS_UNBILLED		/* guessed, and no bill will come */
 };
 
 struct bounds {

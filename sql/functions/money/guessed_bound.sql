@@ -5,7 +5,8 @@
 -- bill, such a request is a "trial", and each limit admits one trial at a time.  After
 -- that, each such request counts with at least the dearest bill.  A trial reserves only
 -- its guess, so other work continues beside it and after it has parked.  request_cost()
--- applies these rules, unless the kind or a budget has an estimate.
+-- applies these rules, unless the kind or a budget has an estimate.  A request for which the
+-- provider file and the price list can yield no bill is never a trial.
 
 -- NULL if no task of this model has succeeded with a bill.  The bill of a failure
 -- says little, since a vendor may charge one unit for it.  0 if the only amounts lack a
@@ -40,7 +41,7 @@ BEGIN
 	    WHERE r.model IS NOT DISTINCT FROM t.model AND r.cost_actual IS NULL);
 END $$;
 
--- The caveat of a trial for which no bill is expected.
+-- The caveat of a guess for which no bill is expected; provider/price/bound.c has it too.
 CREATE OR REPLACE FUNCTION payonce.unbilled_caveat() RETURNS text LANGUAGE sql IMMUTABLE AS $$
 	SELECT 'payonce can only guess the cost, and the vendor states no bill'
 $$;

@@ -25,6 +25,16 @@ BEGIN
 	     ORDER BY r.n);
 END $$;
 
+-- These lines without those that only state a maximum.
+CREATE OR REPLACE FUNCTION payonce.without_maxima(p_rules text[]) RETURNS text[]
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	RETURN ARRAY(SELECT r.line FROM unnest(p_rules) WITH ORDINALITY r(line, n)
+	    WHERE r.line !~ '^(/[^ ]+ +)+most=[^ ]+$' ORDER BY r.n);
+END $$;
+
 -- Whether two versions of an entry have the same price.  Gaining a maximum does not change
 -- it.  Nor does losing it, which happens when a host of an earlier release stores its list.
 CREATE OR REPLACE FUNCTION payonce.is_same_price(p_old text[], p_new text[]) RETURNS boolean
@@ -36,6 +46,11 @@ DECLARE
 	v_new_member	text;
 	v_member	text;
 BEGIN
+	IF p_old = p_new THEN
+		RETURN true;
+	END IF;
+	p_old := payonce.without_maxima(p_old);
+	p_new := payonce.without_maxima(p_new);
 	IF p_old = p_new THEN
 		RETURN true;
 	END IF;
@@ -249,6 +264,30 @@ BEGIN
 	rules := coalesce(rules, '{}');
 END $$;
 
+-- The choices of a condition that this input satisfies, as in provider/price/pricelist.c: its
+-- values at the pointer and "*", or else "-".
+CREATE OR REPLACE FUNCTION payonce.condition_values(p_input jsonb, p_pointer text)
+RETURNS text[] LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+DECLARE
+	v_path		text[] := string_to_array(substr(p_pointer, 2), '/');
+	v_star		int := array_position(v_path[:cardinality(v_path) - 1], '*', 2);
+	v_values	text[] := ARRAY[]::text[];
+BEGIN
+	IF v_star IS NULL THEN
+		v_values := ARRAY[lower(p_input #>> v_path)];
+	ELSIF jsonb_typeof(p_input #> v_path[:v_star - 1]) = 'array' THEN
+		v_values := ARRAY(SELECT lower(e #>> v_path[v_star + 1:])
+		    FROM jsonb_array_elements(p_input #> v_path[:v_star - 1]) e);
+	END IF;
+	v_values := array_remove(array_remove(array_remove(v_values, NULL), ''), '[]');
+	IF cardinality(v_values) = 0 THEN
+		RETURN '{-}';
+	END IF;
+	RETURN array_append(v_values, '*');
+END $$;
+
 -- What these lines give for an input, in USD.  is_firm: the request determines the amount.
 CREATE OR REPLACE FUNCTION payonce.rules_estimate(p_rules text[],
     p_input jsonb, OUT cost numeric, OUT is_firm boolean, OUT line text)
@@ -260,18 +299,14 @@ DECLARE
 	v_word	text;
 	v_key	text;
 	v_value	text;
-	v_given	text;
 BEGIN
 	FOREACH v_line IN ARRAY p_rules LOOP
 		FOREACH v_word IN ARRAY string_to_array(v_line, ' ') LOOP
 			v_key := split_part(v_word, '=', 1);
 			v_value := substr(v_word, length(v_key) + 2);
 			IF v_key LIKE '/%' THEN
-				v_given := lower(nullif(p_input #>> string_to_array(
-				    substr(v_key, 2), '/'), '[]'));
 				EXIT WHEN NOT string_to_array(lower(v_value), ',')
-				    && CASE WHEN v_given <> ''
-				    THEN ARRAY[v_given, '*'] ELSE '{-}' END;
+				    && payonce.condition_values(p_input, v_key);
 			ELSIF v_key IN ('cost', 'bound', 'about') THEN
 				cost := payonce.formula(v_value, p_input);
 			ELSIF v_key = 'tokens' AND v_value LIKE '%,%' THEN

@@ -27,7 +27,8 @@ BEGIN
 	IF r.reserved IS NOT NULL THEN
 		cost_estimated := r.reserved;
 		currency := r.currency;
-		is_guess := nullif(r.is_guess, false);
+		-- A guess that no bill can correct must not keep other models' trials waiting.
+		is_guess := nullif(r.is_guess AND m.caveat IS DISTINCT FROM payonce.unbilled_caveat(), false);
 		cost_announced := r.announced_most;
 		v_plain := r.uncorrected;
 	ELSE

@@ -49,6 +49,7 @@ DECLARE
 	v_budget_in	text;
 	v_average	numeric;	-- of the model's bills
 	v_dearest	numeric;
+	v_has_no_bill	boolean;
 	v_owners	text[];
 BEGIN
 	-- 1. The amounts that are known, in one currency.
@@ -105,15 +106,17 @@ BEGIN
 	r.expected := coalesce(v_stated, CASE WHEN m.is_by_unit THEN coalesce(m.guess, m.bound) END);
 
 	-- 3. A guess is a trial until its model has a bill.  After that, an open guess is an
-	-- ordinary open request.  A run's --estimate ends the wait for a bill that will not come.
+	-- ordinary open request.  Nothing waits if the worker says that no bill can come.  If one
+	-- only has not come, a run's --estimate ends the wait.
 	r.caveat := m.caveat;
+	v_has_no_bill := (m.caveat = payonce.unbilled_caveat()) IS TRUE;
 	IF v_dearest IS NOT NULL THEN
 		r.is_guess := r.source <> 'open guess';
-	ELSIF r.is_guess AND (m.is_never_billed OR payonce.came_unbilled(t)) THEN
+	ELSIF r.is_guess AND (v_has_no_bill OR m.is_never_billed OR payonce.came_unbilled(t)) THEN
 		r.is_guess := v_run IS NULL;
 		r.caveat := payonce.unbilled_caveat();
 	END IF;
-	r.is_trial := r.is_guess AND v_dearest IS NULL;
+	r.is_trial := r.is_guess AND v_dearest IS NULL AND NOT v_has_no_bill;
 
 	-- 4. If recent bills exceed what was announced, the request counts in that proportion.
 	-- The other sources already rest on the bills.
