@@ -33,5 +33,6 @@ EXTRA_DIST += \
 	tests/money/t_reloads.py \
 	tests/money/t_renewal.py \
 	tests/money/t_sdk.py \
+	tests/money/t_stated.py \
 	tests/money/t_unbounded.py \
 	tests/money/t_wakeups.py

@@ -213,7 +213,11 @@ class Guesses(TestCase):
         self.assertEqual({Decimal(mark["bound"]) for mark in marks if mark["model"] == OMNIHUMAN}, {Decimal("4.2")})
         claim = pathlib.Path(__file__).resolve().parents[1] / "lib/claim.sql"
         rounds = database(WALK.format(claim=claim, cases=json.dumps(list(approximate.values())))).split()
-        self.assertEqual(list(map(int, rounds)), [len(approximate)] * 2 + [0, len(approximate)])
+        # All three requests of a model go at once if no bill is expected.
+        unbilled = sum("no bill" in mark["caveat"] for mark in approximate.values())
+        trials = len(approximate) - unbilled
+        self.assertGreater(trials, 400)
+        self.assertEqual(list(map(int, rounds)), [trials + 3 * unbilled, trials, 0, trials])
         print(f"{len(approximate)} of {len({mark['model'] for mark in marks})} models have a guessed bound")
 
 

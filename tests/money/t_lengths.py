@@ -24,12 +24,12 @@ MAXIMA = [
     ("fal", r"lightricks/ltx-2\.5/.*/pro", 2, 10),
     ("replicate", r"bytedance/seedance-2\.0.*", 2, 15),
     ("byteplus", "dreamina-seedance-2-0-.*", 3, 15),
-    ("byteplus", "dreamina-seedance-2-5-.*", 1, 30),
+    ("byteplus", "dreamina-seedance-2-5-.*", 2, 30),
     ("byteplus", "seedance-1-5-pro-.*", 1, 12),
     ("runway", "seedance2(_fast|_mini)?", 3, 15),
     ("runway", "seedance2_5", 1, 30),
     ("runway", r"gemini_omni_flash_1\.1", 1, 10),
-    ("alibaba-video", r"wan3\.0-video", 1, 30),
+    ("alibaba-video", r"wan3\.0-video.*", 2, 30),
 ]
 
 

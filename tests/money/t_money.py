@@ -13,6 +13,7 @@ MODULES = [
     "t_lengths",
     "t_unbounded",
     "t_guesses",
+    "t_stated",
     "t_fees",
 ]
 
