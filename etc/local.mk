@@ -64,6 +64,7 @@ dist_sysconf_providers_DATA = \
 	etc/providers.d/groq_embeddings.conf \
 	etc/providers.d/groq_transcription.conf \
 	etc/providers.d/kling.conf \
+	etc/providers.d/kling_tasks.conf \
 	etc/providers.d/leonardo.conf \
 	etc/providers.d/luma.conf \
 	etc/providers.d/luma_agents.conf \

@@ -209,6 +209,17 @@ class Models(TestCase):
             self.assertEqual(self.media_vendor.paths[-1], path)
             self.assertIn(f",{cost},USD", (self.user.dir / model[:4] / "results.csv").read_text())
 
+    def test_klings_task_api(self):
+        self.user.write("key", "made-up")
+        self.user.write("kling.conf", self.media_vendor.redirect("kling_tasks"))
+        self.media_vendor.take()
+        more = "--max-spend", "2", "--set", "settings.duration=5"
+        self.batch("kling-4.0", "kling", "a", "--settings", "kling.conf", "--key-file", "key", *more)
+        self.assertEqual(
+            (self.media_vendor.paths[-1], self.media_vendor.take()), ("/text-to-video/kling-4.0", [("a", "")])
+        )
+        self.assertIn(",0.785,USD", (self.user.dir / "kling/results.csv").read_text())
+
     def test_errors_name_the_field_and_what_a_model_is(self):
         self.user.write("fal.conf", self.media_vendor.redirect("fal"))
         self.assertIn(

@@ -183,6 +183,20 @@ class Kling(Case):
             again, err = self.go("recorded", 1, *more)
             self.assertEqual((again, counts(err), charges("tag-recorded")), (out, (1, 0), 1))
 
+    def test_the_task_api_stays_unlisted_as_in_0_12(self) -> None:
+        build = testcase.build_release("5c32834f")
+        copy_programs(rig.dir / "0.12", build, build.parent)
+        key = {"Authorization": "Bearer $KLING_API_KEY"}
+        order = "https://api-singapore.klingai.com/text-to-video/kling-4.0", key, {"prompt": "tag-tasks"}
+        program = preload_rig.script(["urllib"], order)
+        words = "run", "tasks", "--real-money", "--state", "tasks", "--", "sh", "-c", program
+        said = []
+        for programs in "0.12", "our bin":
+            payonce = rig.dir / programs / "payonce"
+            said.append(finish(rig.start(payonce, *words, KLING_API_KEY="made-up", PAYONCE_PG_BIN=None)))
+            processes.wait(lambda: not rig.keepers(), "the instance to stop")
+        self.assertEqual((said[1][0], counts(said[1][1]), charges("tag-tasks")), (said[0][0], (1, 0), 1))
+
 
 if __name__ == "__main__":
     preload_rig.isolate()
@@ -190,6 +204,7 @@ if __name__ == "__main__":
         (r"GET \S+/(?:files|out)/(gen\d+x)\S*", download),
         (r"GET queue.fal.run/fal-ai/veo3.1/requests/(\w+)", lambda r, made: {"video": r.fal_result(made)["images"][0]}),
         (r"POST \S+klingai.com/v1/videos/text2video", lambda r: {"code": 0, "data": {"task_id": r.charge(0.21)}}),
+        (r"POST \S+klingai.com/text-to-video/kling-4.0", lambda r: {"code": 0, "data": {"id": r.charge(0.79)}}),
         (r"GET \S+klingai.com/v1/videos/text2video/(\w+)", kling_status),
     ]
     with PreloadRig() as rig:

@@ -62,7 +62,7 @@ def submit_path(name):
     path = setting(name, r"\n\tbase").removeprefix(vendor.url) + setting(name, r"\n\tsubmit \{(?:(?!\n\t\}).)*?\burl")
     path = re.sub(r"\{\+?var:(\w+)\}", lambda var: re.search(rf"""['"]{var[1]}=(.*?)['"]""", files[name])[1], path)
     # These have no path of their own at the gateway.
-    if name in ("fal", "fal_direct", "anthropic_batch", "gemini_batch", "bedrock", "kling", "runware"):
+    if name in ("fal", "fal_direct", "anthropic_batch", "gemini_batch", "bedrock", "kling", "kling_tasks", "runware"):
         path = f"/{name.partition('_')[0]}{path}"
     return path.replace("{+model}", "a/b").replace("{model}", "a")
 

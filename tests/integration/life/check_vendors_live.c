@@ -207,6 +207,8 @@ START_TEST(test_lost_answers)
 		    "SUCCEEDED" },
 		{ "kling", "answer find", "accepted", "answer poll",
 		    "SUCCEEDED" },
+		{ "kling_tasks", "answer find", "accepted", "answer poll",
+		    "SUCCEEDED" },
 		{ "luma", "answer find", "accepted", "answer poll",
 		    "SUCCEEDED" },
 		/* the same request again is no second one */

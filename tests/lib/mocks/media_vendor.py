@@ -18,6 +18,12 @@ class MediaHandler(Handler):
         self.reply(503, {})
 
     def do_GET(self):
+        if self.path.startswith("/tasks?task_ids=clip"):
+            task = {"id": self.path.partition("=")[2], "status": "succeeded"}
+            task["outputs"] = [{"url": f"{self.server.url}/clip.png"}]
+            return self.reply(200, {"code": 0, "data": [task | {"billing": [{"charge_type": "unit", "amount": "5"}]}]})
+        if self.path == "/clip.png":
+            return self.reply(200, PNG, "image/png")
         if "/requests/" not in self.path:
             return self.reply(200, {})
         if "/stream" in self.path:
@@ -49,6 +55,8 @@ class MediaHandler(Handler):
         media_vendor.bought.append(request)
         if "lost" in str(request):
             return self.reply(500, {})
+        if self.path.startswith("/text-to-video/"):
+            return self.reply(200, {"code": 0, "data": {"id": f"clip{len(media_vendor.bought)}"}})
         if self.path.startswith("/fal-ai/"):
             url = f"{media_vendor.url}/requests/{len(media_vendor.bought) - 1}"
             return self.reply(

@@ -44,6 +44,7 @@ OPEN_HOSTS = ["v3.fal.media", "replicate.delivery", "files.example", "other.exam
 OPEN_HOSTS += ["sts.speech.example", "tts.speech.example", "queue.example"]
 OPEN_HOSTS += ["cloud.leonardo.ai", "agents.lumalabs.ai", "api.together.ai"]
 REGIONS = ["api-beijing.klingai.com", "eu.api.openai.com", "dashscope-intl.aliyuncs.com", "dashscope.aliyuncs.com"]
+REGIONS += ["api-singapore.klingai.com"]
 R2 = "ai-gateway-outputs.0123.r2.cloudflarestorage.com"
 NAMES = " ".join(HOSTS.values()).split() + OPEN_HOSTS + REGIONS + [R2]
 PNG = b"\x89PNG\r\n\x1a\n"
