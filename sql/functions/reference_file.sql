@@ -54,6 +54,10 @@ BEGIN
 	IF k.has_upload IS NOT TRUE THEN
 		RETURN 'file';
 	END IF;
+	-- This stands for every file, also one of unknown size.
+	IF k.upload_above = 1 THEN
+		RETURN 'upload';
+	END IF;
 	IF k.upload_above IS NOT NULL THEN
 		RETURN CASE WHEN p_bytes > k.upload_above THEN 'upload' ELSE 'file' END;
 	END IF;
@@ -217,6 +221,7 @@ DECLARE
 	v_n	int := coalesce((p_ref->>'index')::int, 0);
 	v_file	jsonb := p.result->'artifacts'->v_n;
 	v_value	jsonb;
+	v_cut	text;
 BEGIN
 	IF v_as IN ('base64', 'upload') AND p_is_local THEN
 		fault := 'a local program gets the path of a file, by "as": "file"';
@@ -226,6 +231,14 @@ BEGIN
 		fault := format('file %s of %s was blacked out by the provider''s safety filter; '
 		    'change that step''s input, or take another "index"',
 		    v_n, payonce.step_label(p));
+		RETURN;
+	END IF;
+	IF v_file->>'type' LIKE 'audio/%' THEN
+		v_cut := (payonce.answer(p.id)).detail;
+	END IF;
+	IF v_cut IS NOT NULL THEN
+		fault := format('file %s of %s is incomplete (%s); change that step''s input',
+		    v_n, payonce.step_label(p), v_cut);
 		RETURN;
 	END IF;
 	IF v_as = 'url' AND v_file IS NOT NULL AND NOT p_is_local THEN
