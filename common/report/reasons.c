@@ -141,6 +141,8 @@ static const struct reason reasons[] = {
 	{ NULL, "provider_canceled", "The provider says that it was canceled "
 	    "there." },
 	{ NULL, "failed_by_provider", "The provider says that it failed." },
+	{ NULL, "no_media", "The model responded without the picture, sound or "
+	    "video, and may have billed that." },
 	{ NULL, "canceled_by_provider", "The provider says that it was "
 	    "canceled there." },
 	{ NULL, "max_requeues", "It was started too often." },
