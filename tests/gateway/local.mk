@@ -22,6 +22,7 @@ CI_TESTS += tests/gateway/t_trouble.py
 CI_TESTS += tests/gateway/t_refusals.py
 CI_TESTS += tests/gateway/t_providers.py tests/gateway/t_vendors.py
 CI_TESTS += tests/gateway/t_provider_files.py
+CI_TESTS += tests/gateway/t_promised_media.py
 FULL_TESTS += tests/gateway/t_moved_state.py
 FULL_TESTS += tests/gateway/t_recorded.py
 CI_TESTS += tests/gateway/t_sdks.py
@@ -79,6 +80,7 @@ EXTRA_DIST += \
 	tests/gateway/t_launcher.py \
 	tests/gateway/t_layers.sh \
 	tests/gateway/t_moved_state.py \
+	tests/gateway/t_promised_media.py \
 	tests/gateway/t_provider_files.py \
 	tests/gateway/t_providers.py \
 	tests/gateway/t_reads.py \

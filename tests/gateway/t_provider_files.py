@@ -8,6 +8,7 @@ import json
 import pathlib
 import random
 import re
+import threading
 import unittest
 import unittest.mock
 
@@ -23,6 +24,10 @@ STILLS = {"small": PNG + b"a fox" * 200, "large": PNG + random.Random(1).randbyt
 STILL = {"from": "still", "as": "url"}
 NUMBERS = itertools.count()
 UPLOADS = {}
+# How the samples' files begin, as links or in base64.
+FILE = re.compile(r"(https|gs|s3)://|iVBORw0K|AAAAGGZ0|SUQz|QQ==")
+# These samples' requests order text, which may come with a file.
+TEXT_APIS = {"bedrock_converse", "openai", "openai_chat", "openai_compatible"}
 
 
 def form(request):
@@ -85,7 +90,7 @@ class Vendor(Scripted):
             key_check = '/check'  find { url = {} }  cost { url = {} }  callback { use = no }"""
         if setting(name, r"\n\t(quote) \{"):
             more += " upload { url = '/uploads' }  quote { url = '/quote' }  gateway { free = {} }"
-        text = v.kind(f"k_{name}", name, "", more, f'model = "{self.api.first("model").text}"')
+        text = v.kind(f"k_{name}", name, "", more, f'model = "{self.api.first("model").text}" models = {{"*"}}')
         return text.replace(v.VENDOR, self.url).replace(" hosts = {}", f' hosts = {{"{cdn.host}"}}')
 
     def delivers_files(self):
@@ -154,6 +159,44 @@ def bought_at(name, size="small", host=None):
     raise AssertionError(f"{name}.txt has no result with a file")
 
 
+def without_files(value):
+    def is_file(item):
+        return isinstance(item, str) and FILE.match(item)
+
+    if isinstance(value, dict):
+        return {key: without_files(item) for key, item in value.items() if not is_file(item)}
+    return [without_files(item) for item in value if not is_file(item)] if isinstance(value, list) else value
+
+
+def media_samples(api):
+    """Each result that has a file, without that file."""
+    for sample in api.results():
+        if sample.text.startswith("ID3"):
+            yield dataclasses.replace(sample, text="")
+        elif sample.text.startswith("{") and without_files(whole := json.loads(sample.text)) != whole:
+            yield dataclasses.replace(sample, text=json.dumps(without_files(whole), separators=(",", ":")))
+
+
+def status_after(name, sample):
+    """The status of a task for a media model, once it has ended, is parked, or has polled past the sample."""
+    api = VENDORS[name].api
+    api.endings.append(sample)
+    api.gate = threading.Semaphore(1)
+    api.asked.clear()
+    model = setting(name, r"media_models *= \{'(.*?)'").replace("*", "m") or None
+    task = db.execute(
+        "SELECT payonce.enqueue(%s, %s, model => %s)", f"k_{name}", api.first("request submit").text, model
+    )
+    query = (
+        "SELECT status FROM payonce.generation_task WHERE id = %s AND (num_nonnulls(finished_at, parked_at) > 0 OR %s)"
+    )
+    status = processes.wait(lambda: db.try_rows(query, task, len(api.asked) > 4), name)[0]["status"]
+    if status == "SUBMITTED":
+        api.ending = api.first("answer poll", "failed")
+        ended(task)
+    return status
+
+
 def attach(data):
     return {"from": db.execute("SELECT payonce.attach(decode(%s, 'hex'), 'image/png')", data.hex()), "as": "auto"}
 
@@ -173,8 +216,21 @@ class Files(TestCase):
         expected = dict.fromkeys(VENDORS, "data")
         expected |= {name: "part" for name in VENDORS if setting(name, r"\n\tsubmit \{(?:(?!\n\t\}).)*form *= (yes)")}
         expected |= dict.fromkeys(["fal", "replicate", "replicate_version", "openai"], "upload")
-        expected |= dict.fromkeys(["bfl", "kling"], "base64")
+        expected |= dict.fromkeys(["bfl", "kling", "kling_tasks"], "base64")
         self.assertEqual({name: job.feed(name) for name in VENDORS}, expected)
+
+    def test_no_task_succeeds_without_its_file(self):
+        cases = [(name, sample) for name, vendor in VENDORS.items() for sample in media_samples(vendor.api)]
+        self.assertGreater(len({name for name, _ in cases}), 35)
+        succeeded = {name for name, sample in cases if status_after(name, sample) == "SUCCEEDED"}
+        self.assertEqual(succeeded, TEXT_APIS)
+
+    def test_fal_gets_uploads_at_any_depth(self):
+        job = bought_at("openai_image")
+        self.assertEqual(job.feed("fal", [{"frontal_image_url": STILL}]), "upload")
+        self.assertEqual(job.feed("fal", [{"reference_image_urls": [attach(job.data)]}]), "upload")
+        self.assertEqual(job.feed("openai", [{"content": [{"image_url": STILL}]}]), "data")
+        self.assertEqual(bought_at("fal").feed("fal", [{"frontal_image_url": STILL}]), "link")
 
     def test_a_large_still_between_vendors(self):
         stored = ["upload", "upload", "base64", "upload", "data"]
