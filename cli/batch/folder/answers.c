@@ -282,6 +282,13 @@ answers_put_row(const struct answers *a, const struct slot *slot,
 	return rc;
 }
 
+/* A later batch must not buy anything from an unusable row's file. */
+const char *
+answers_usable_files(const struct slot *slot, const char *names)
+{
+	return slot->task < 0 ? "" : names;
+}
+
 /* A name that a spreadsheet would evaluate must stay a valid path. */
 void
 answers_file_cell(const char *names, char ret[NAME_MAX + 3])
@@ -325,7 +332,7 @@ answers_add_file(const struct answers *a, const struct slot *slot,
 {
 	char	 file[NAME_MAX + 3];
 
-	answers_file_cell(names, file);
+	answers_file_cell(answers_usable_files(slot, names), file);
 	if (!a->has_text) {
 		buf_reset(csv);
 		return put_own_cells(a, slot, file, csv);

@@ -183,13 +183,13 @@ take_cell(struct export *e, size_t line, size_t column, struct jtext v,
 
 /* The files' names follow the row's answer in the spool. */
 static bool
-take_file(struct export *e, size_t column)
+take_file(struct export *e, const struct slot *s, size_t column)
 {
 	char	 file[NAME_MAX + 3];
 
 	if (getline(&e->answer.text, &e->answer.cap, e->spool) <= 0)
 		return false;
-	answers_file_cell(e->answer.text, file);
+	answers_file_cell(answers_usable_files(s, e->answer.text), file);
 	if (e->writer == NULL)
 		widen(e, column, file);
 	else
@@ -223,7 +223,7 @@ take_row(struct export *e, const struct slot *s)
 	for (n = 0; is_ok && e->answers->has_text && n < e->answers->count; n++)
 		is_ok = take_cell(e, s->line, b->sheet.ncolumns + n,
 		    jtext_child(answer, e->answers->titles[n]), NULL);
-	return is_ok && (!e->answers->has_files || take_file(e,
+	return is_ok && (!e->answers->has_files || take_file(e, s,
 	    b->sheet.ncolumns + n));
 }
 

@@ -154,6 +154,8 @@ int	answers_put_header(const struct answers *, struct buf *csv);
 int	answers_put_row(const struct answers *, const struct slot *,
 	    const PGresult *res, int row, const char *kept, struct buf *csv,
 	    struct buf *jsonl);
+/* The row's line of FILE_NAMES, or "" if the row is unusable. */
+const char *answers_usable_files(const struct slot *, const char *names);
 /* The cell of the column file, from a line of FILE_NAMES. */
 void	answers_file_cell(const char *names, char ret[NAME_MAX + 3]);
 /* Gives a row's line of answers.csv the columns of a media batch. */
