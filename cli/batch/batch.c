@@ -290,12 +290,30 @@ connect_kind(struct batch *b, struct options *o, bool is_real)
 	return rc != 0 ? rc : prompt_load_rules(b);
 }
 
-/* Bad rows are found without a database, unless the prompt needs its rules. */
+struct connection {
+	struct options	*options;
+	bool		 is_real, is_made;
+};
+
+static int
+connect_once(struct batch *b, void *arg)
+{
+	struct connection	*c = arg;
+
+	if (c->is_made)
+		return 0;
+	c->is_made = true;
+	return connect_kind(b, c->options, c->is_real);
+}
+
+/* Bad rows are found without a database, unless reading them needs rules. */
 static int
 prepare(struct batch *b, struct options *o, bool is_real)
 {
-	const bool	 needs_rules = o->prompt != NULL || o->tokens > 0;
-	int		 rc = takes_parse(b);
+	struct connection	 c = { .options = o, .is_real = is_real };
+	const bool		 needs_rules = o->prompt != NULL ||
+				    o->tokens > 0;
+	int			 rc = takes_parse(b);
 
 	if (rc == 0)
 		rc = read_request(b, o);
@@ -305,16 +323,16 @@ prepare(struct batch *b, struct options *o, bool is_real)
 	if (rc == 0)
 		rc = output_identify(b, o->dedupe);
 	if (rc == 0 && needs_rules)
-		rc = connect_kind(b, o, is_real);
+		rc = connect_once(b, &c);
 	if (rc == 0 && o->tokens > 0)
 		rc = settings_limit(b, o->tokens);
 	if (rc == 0)
-		rc = rows_read(b);
+		rc = rows_read(b, connect_once, &c);
 	if (rc == 0)
 		rc = encoding_admit(b, b->folder.is_resumed ||
 		    o->dedupe != NULL);
-	if (rc == 0 && !needs_rules)
-		rc = connect_kind(b, o, is_real);
+	if (rc == 0)
+		rc = connect_once(b, &c);
 	return rc != 0 ? rc : check_endpoint(b);
 }
 

@@ -633,6 +633,21 @@ class Meaning(Case):
         self.assertEqual((self.out / "q2.txt").read_text(), "q2")
         self.assertEqual([set(r) - {"store", "metadata"} for r in rig.bought], [{"model", "messages"}] * 2)
 
+    def test_geminis_request_files(self):
+        request = {"contents": [{"parts": [{"text": "say:a"}]}], "generationConfig": {"temperature": 0}}
+        rows = lines({"key": "g1", "request": request})
+        self.batch(rows, status=1)
+        self.assertNotIn("{{request}}", rig.stderr)
+        for _ in range(2):
+            self.batch(rows, kind="gemini")
+            self.assertEqual((rig.bought, (self.out / "g1.txt").read_text()), ([request], "a"))
+
+    def test_a_column_named_request_can_be_a_prompt(self):
+        self.batch(lines({"key": "a", "request": "say:a"}), kind="gemini", status=1)
+        self.assertIn("--prompt '{{request}}'", rig.stderr)
+        self.batch(lines({"key": "a", "request": {"contents": []}}), "--prompt", "{{request}}", kind="gemini")
+        self.assertEqual(json.loads(rig.bought[0]["contents"][0]["parts"][0]["text"]), {"contents": []})
+
     def test_rows_that_are_not_meant(self):
         for rows, args, status, why in [
             ("prompt\nhi\n", (), 1, 'line 2: .*needs "messages".*--prompt'),

@@ -19,6 +19,7 @@
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/text.h"
+#include "provider/json.h"
 
 enum { ERRORS_MAX = 50, COLUMNS_TEXT = 400 };
 
@@ -26,6 +27,7 @@ struct reader {
 	struct batch	*batch;
 	struct row	 row;
 	struct jtext	 body;		/* of a request file's envelope */
+	const char	*id_member;	/* of that envelope */
 	struct sheet_source header, source;
 	struct check	*check;
 	struct count	 count;
@@ -64,7 +66,7 @@ name_row(struct reader *r, char name[ROW_NAME_MAX + 1])
 			    b->prompt.text != NULL;
 	struct seen	*s;
 
-	key_find_name(b, &r->row, r->body.at != NULL ? "custom_id" : "name");
+	key_find_name(b, &r->row, r->body.at != NULL ? r->id_member : "name");
 	if (r->row.name == NULL && b->sheet.name_column != NULL)
 		return complain(r, "there is no \"%s\"", b->sheet.name_column);
 	if (r->row.name == NULL)
@@ -447,6 +449,72 @@ rows_find_body(const struct batch *b, const struct row *row,
 }
 
 static bool
+sets_contents(const struct batch *b)
+{
+	struct jtext_iter	 it;
+	struct jtext		 setting;
+
+	if (buf_left(&b->request.settings) == 0)
+		return false;
+	jtext_iter_init(&it, jtext_of(&b->request.settings));
+	while (jtext_iter_next(&it, NULL, &setting))
+		if (jtext_child(setting, "contents").at != NULL)
+			return true;
+	return false;
+}
+
+/* A line of Gemini's batch request files, unless the command makes an input. */
+static struct jtext
+find_gemini_request(const struct batch *b, struct jtext object)
+{
+	const struct jtext	 request = jtext_child(object, "request");
+	const struct jtext	 none = { NULL, 0 };
+
+	if (buf_left(&b->request.template) > 0 || b->prompt.text != NULL ||
+	    sets_contents(b))
+		return none;
+	if (jtext_child(object, "contents").at != NULL ||
+	    jtext_child(request, "contents").at == NULL)
+		return none;
+	return request;
+}
+
+/* Any other API may take such a line as it is, and its rows keep their keys. */
+static bool
+requires_contents(const struct batch *b)
+{
+	struct jtext	 rules;
+
+	if (buf_left(&b->request.rules) == 0)
+		return false;
+	rules = jtext_of(&b->request.rules);
+	return jtext_is(json_at(rules, "requires/0"), "contents") &&
+	    json_at(rules, "requires/1").at == NULL;
+}
+
+/* Whether the first line is one of Gemini's.  The file stays where it was. */
+static bool
+begins_with_gemini_request(const struct batch *b, FILE *file)
+{
+	const off_t	 start = ftello(file);
+	struct buf	 clean;
+	const char	*text = "";
+	char		*line = NULL;
+	size_t		 cap = 0;
+	bool		 is_found;
+
+	while (*text == '\0' && getline(&line, &cap, file) > 0)
+		text = decode_trim(line);
+	buf_init(&clean, INPUT_BYTES_MAX);
+	is_found = jtext_clean(text, strlen(text), &clean) == 0 &&
+	    find_gemini_request(b, jtext_of(&clean)).at != NULL;
+	buf_done(&clean);
+	free(line);
+	(void)fseeko(file, start, SEEK_SET);
+	return is_found;
+}
+
+static bool
 open_envelope(struct reader *r, struct jtext object)
 {
 	struct batch		*b = r->batch;
@@ -455,8 +523,13 @@ open_envelope(struct reader *r, struct jtext object)
 	const struct jtext	 body = rows_find_body(b, &r->row, object);
 
 	r->body = (struct jtext){ NULL, 0 };
+	if (body.at == NULL && requires_contents(b)) {
+		r->body = find_gemini_request(b, object);
+		r->id_member = "key";
+	}
 	if (body.at == NULL)
 		return true;
+	r->id_member = "custom_id";
 	if (jtext_type(body) != JTEXT_OBJECT)
 		return url == NULL || method == NULL ||
 		    complain(r, "the request's body is not an object");
@@ -624,17 +697,23 @@ rows_are_json(const struct batch *b, FILE *file)
 }
 
 int
-rows_read(struct batch *b)
+rows_read(struct batch *b, int (*load_rules)(struct batch *, void *), void *arg)
 {
 	struct reader	 r = { .batch = b };
 	const char	*who = cli_who();
 	FILE		*file = workbook_open(b);
+	int		 rc;
 
 	if (file == NULL)
 		return EXIT_CODE_FAILED;
 	if (count_admit(&r.count, b, file) != 0) {
 		(void)fclose(file);
 		return EXIT_CODE_FAILED;
+	}
+	if (rows_are_json(b, file) && begins_with_gemini_request(b, file) &&
+	    (rc = load_rules(b, arg)) != 0) {
+		(void)fclose(file);
+		return rc;
 	}
 	buf_init(&r.actor, INPUT_BYTES_MAX);
 	if ((b->rows = tmpfile()) == NULL ||

@@ -46,7 +46,9 @@ struct batch_sheet {
 };
 
 /* rows.c: checks the whole file and fills batch.rows, cells and slots */
-int	rows_read(struct batch *);
+/* Calls load_rules first, if the file's meaning depends on the provider. */
+int	rows_read(struct batch *, int (*load_rules)(struct batch *, void *),
+	    void *);
 int	rows_open_sheet(const struct batch *, struct sheet *, FILE *);
 bool	rows_are_json(const struct batch *, FILE *);
 /* Fills a row from a line of JSON Lines; 0, PO_ERANGE or PO_ENOMEM. */

@@ -70,7 +70,10 @@ is_request(const struct row *r, struct jtext required)
 	return false;
 }
 
-/* It names the column "prompt", or else the one with the longest cell. */
+/*
+ * It names the column "prompt", or else the one with the longest cell.  If that
+ * has an object, the file probably has whole requests, which are no prompts.
+ */
 static char *
 propose_for(const struct row *r, struct jtext required)
 {
@@ -83,6 +86,9 @@ propose_for(const struct row *r, struct jtext required)
 		if (f->name[0] != '\0' &&
 		    (best == NULL || strlen(f->text) > strlen(best->text)))
 			best = f;
+	if (best != NULL && (jtext_type(best->json) == JTEXT_OBJECT ||
+	    jtext_type(json_at(best->json, "0")) == JTEXT_OBJECT))
+		best = NULL;
 	if (fill_field(r, "prompt", 6) != NULL)
 		best = fill_field(r, "prompt", 6);
 	name = best != NULL ? term_clean(best->name) : NULL;
