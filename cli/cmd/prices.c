@@ -472,7 +472,9 @@ cmd_prices(struct cli *cli, int argc, char **argv)
 		    "prints the converted list without saving it"),
 		OPT_FLAG("yes", &o.is_yes, "lowers prices without asking"),
 		OPT("input", "USD", &r.input, "for a million input tokens"),
-		OPT("output", "USD", &r.output, "for a million output tokens"),
+		OPT("output", "USD", &r.output,
+		    "the same for output; a new model's highest rate, as for "
+		    "its pictures"),
 		OPT("cached", "USD", &r.cached, "the same for cached input"),
 		OPT("cache-write", "USD", &r.cache_write,
 		    "the same for writes to the cache"),

@@ -92,7 +92,8 @@ renewal_advise(const struct renewal *r)
 	    "repeat this command:\n    ");
 	if (!is_fal(find_provider(r)))
 		print_set(r, "\n  Or replace each USD by the vendor's price "
-		    "for a million tokens:\n    ");
+		    "for a million tokens.  If the\n  model's pictures, sound "
+		    "or video have a higher output price, give that:\n    ");
 	(void)fputc('\n', r->out);
 }
 
@@ -103,8 +104,8 @@ renewal_note_missing(const struct renewal *r, const char *prefix)
 	print_model(r);
 	print_import(r, " is not in the price list; try `");
 	if (!is_fal(find_provider(r)))
-		print_set(r, "`, or give its rates for a million tokens with "
-		    "`");
+		print_set(r, "`, or give its rates for a million tokens, with "
+		    "its highest output rate, in `");
 	(void)fputs("`\n", r->out);
 }
 
