@@ -268,6 +268,18 @@ class Silence(Case):
         self.assertRegex(err, CONNECT)
         self.assertTrue(err.endswith(run_rig.NO_CALL), err)
 
+    def test_a_launcher_beside_a_real_key(self) -> None:
+        """A rerun whose calls have arrived before begins first, and is not warned."""
+        keys, launcher = [*KEYS, "ELEVENLABS_API_KEY"], ["sh", "-c", "python3 -c 0; echo; cat"]
+        self.go("ask('launched')")
+        runs = []
+        for name in self.id(), "launcher":
+            runs.append(site.run(name, *launcher, keys=keys))
+            runs[-1].stdout.readline()
+        self.read_until(runs[-1], f"arrived yet.*\n.*{CONNECT}")
+        for run in runs:
+            self.assertNotIn("arrived yet", run_rig.finish(run)[1])
+
     def test_a_question_without_a_reply(self) -> None:
         def is_asked(typed: str) -> bool:
             command = "bin/payonce run unanswered --real-money -- true"
