@@ -162,7 +162,7 @@ class Fees(TestCase):
         self.assertEqual(self.h.sql("SELECT task_id FROM payonce.missing_fee ORDER BY 1").split(), ["1", "3"])
         self.assertIn("$0.15", self.h.verb("cost"))
 
-    def test_an_estimate_gives_pace_where_no_bill_comes(self):
+    def test_nothing_waits_where_no_bill_comes(self):
         def sold():
             return sum(map(len, self.vendor.charges.values()))
 
@@ -170,12 +170,10 @@ class Fees(TestCase):
         fast = self.h.start_run("fast", "sh", "-c", ASK_LUMA, more=("--max-spend", "5", "--estimate", "0.5"))
         processes.wait(lambda: sold() == 3, "three clips at once")
         slow = self.h.start_run("slow", "sh", "-c", ASK_LUMA, more=("--max-spend", "5"))
-        self.assertIn("--estimate USD lets more run", read_until(slow, "only a guess"))
-        processes.wait(lambda: sold() > 3, "the first clip")
-        self.assertEqual(sold(), 4)
+        processes.wait(lambda: sold() == 6, "three more at once")
         self.assertIn("$1.50 reserved", finish(fast))
         self.vendor.gate.set()
-        finish(slow)
+        self.assertIn("$0.90", finish(slow))
 
 
 if __name__ == "__main__":

@@ -289,10 +289,11 @@ class Quotes(TestCase):
             )
             for model, rules in re.findall(r"(?m)^model (\S+).*\n((?:\t.*\n)+)", blocks_by_vendor()[vendor]):
                 # A member that is a factor has no list of values.
+                formula = rules.splitlines()[0]
                 lines = [
                     [
                         ("text", "a"),
-                        *(pair for pair in re.findall(r"\s/(\S+?)=([^, ]+)", line) if pair[0] not in rules.split()[0]),
+                        *(pair for pair in re.findall(r"\s/(\S+?)=([^, ]+)", line) if pair[0] not in formula),
                     ]
                     for line in rules.splitlines()
                 ]
