@@ -172,8 +172,8 @@ class Fees(TestCase):
         slow = self.h.start_run("slow", "sh", "-c", ASK_LUMA, more=("--max-spend", "5"))
         processes.wait(lambda: sold() == 6, "three more at once")
         self.assertIn("$1.50 reserved", finish(fast))
+        self.assertIn("$0.90 reserved", finish(slow))
         self.vendor.gate.set()
-        self.assertIn("$0.90", finish(slow))
 
 
 if __name__ == "__main__":

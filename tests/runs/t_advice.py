@@ -270,11 +270,11 @@ class Silence(Case):
 
     def test_a_launcher_beside_a_real_key(self) -> None:
         """A rerun whose calls have arrived before begins first, and is not warned."""
-        keys, launcher = [*KEYS, "ELEVENLABS_API_KEY"], ["sh", "-c", "python3 -c 0; echo; cat"]
+        launcher = "sh", "-c", "python3 -c 0; echo; cat"
         self.go("ask('launched')")
         runs = []
         for name in self.id(), "launcher":
-            runs.append(site.run(name, *launcher, keys=keys))
+            runs.append(site.run(name, *launcher, keys=[*KEYS, "FAL_KEY"]))
             runs[-1].stdout.readline()
         self.read_until(runs[-1], f"arrived yet.*\n.*{CONNECT}")
         for run in runs:
