@@ -56,6 +56,17 @@ class Sizes(Ended):
                     self.assertTrue(json.load(file) == body)
 
 
+class Media(Ended):
+    def test_words_instead_of_speech(self):
+        self.fresh(2, "gemini")
+        for _ in range(2):
+            self.batch("--set", 'generationConfig.responseModalities=["AUDIO"]', status=1)
+        for row, task in zip(self.rows, self.tasks(), strict=True):
+            self.assertEqual((task["status"], task["reason"], site.bills[row]), ("FAILED", "no_media", 1))
+            self.assertIn(f"answer to {row}", task["detail"])
+        self.assertFalse(site.at_full_price & set(self.rows))
+
+
 class Lines(Ended):
     def others(self):
         return site.db.rows(
