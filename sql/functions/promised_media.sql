@@ -96,6 +96,13 @@ BEGIN
 	    OR p_result->'output' IS NULL THEN
 		RETURN NULL;
 	END IF;
+	-- A file that was not downloaded, as in the user's own bucket, has only its address.
+	IF payonce.text_at(p_result->'output', '[
+	    "$.steps[*] ? (@.type == \"model_output\").content[*].uri", "$.outputs[*].uri",
+	    "$.candidates[*].content.parts[*].fileData.fileUri",
+	    "$.choices[*].message.images[*].image_url.url"]') <> '' THEN
+		RETURN NULL;
+	END IF;
 	SELECT * INTO t FROM payonce.generation_task g WHERE g.id = p_task;
 	SELECT c.rules INTO v_rules FROM payonce.provider_chat c
 	 WHERE c.provider = t.provider AND c.rules ? 'media_models';

@@ -160,6 +160,18 @@ class Words(TestCase):
             with self.subTest(provider, model=model, request=request):
                 self.assertEqual(buy(provider, model, request, response)["status"], "SUCCEEDED")
 
+    def test_media_in_other_forms_succeeds(self):
+        clip, own = "gs://clips/a.mp4", {"storageUri": "gs://clips/"}
+        picture = {"image_url": {"url": "data:image/png;base64," + PICTURE["inlineData"]["data"]}}
+        delivered = {"type": "model_output", "content": [{"type": "video", "uri": clip}]}
+        for provider, request, response in [
+            ("vertex_gemini", ASK | own, gemini({"text": WORDS}, {"fileData": {"fileUri": clip}})),
+            ("gemini_interactions", own, interaction(delivered)),
+            ("openrouter_chat", {}, chat(content=WORDS, images=[picture])),
+        ]:
+            with self.subTest(provider):
+                self.assertEqual(buy(provider, BANANA, request, response)["status"], "SUCCEEDED")
+
     def test_what_was_parked_or_refused_stays_so(self):
         self.assertEqual(buy("gemini", BANANA, ASK, gemini())["status"], "OUTCOME_UNKNOWN")
         task = buy("gemini", BANANA, ASK, gemini(stop="NO_IMAGE"))
