@@ -89,7 +89,8 @@ BEGIN
 	END IF;
 	SELECT d.digest INTO v_earlier
 	  FROM payonce.generation_task t, right(t.dedupe_key, 64) d(digest)
-	 WHERE t.id = ANY (p_earlier) AND (d.digest = v_exact OR t.unsigned_step = p_unsigned
+	 WHERE t.id = ANY (p_earlier) AND (d.digest = v_exact
+	    OR coalesce(t.unsigned_step, d.digest) = p_unsigned
 	    OR payonce.is_same_step(t, p_step, p_parents)
 		AND payonce.survives_respelling(t, p_is_correction))
 	 ORDER BY d.digest <> v_exact NULLS LAST, t.id DESC LIMIT 1;
@@ -154,7 +155,10 @@ BEGIN
 		  FROM (SELECT t.step, array_agg(t.id) AS ids FROM payonce.generation_task t
 			 WHERE t.job_id = p_job AND t.step IS NOT NULL GROUP BY t.step) e;
 		v_is_correction := payonce.corrects_spelling(p_job, v_steps);
-		v_is_signed := EXISTS (SELECT FROM payonce.signed_urls(v_steps));
+		-- An earlier order may have signed a link that this one has without a signature.
+		v_is_signed := EXISTS (SELECT FROM payonce.signed_urls(v_steps)) OR EXISTS (
+		    SELECT FROM payonce.generation_task t
+		     WHERE t.job_id = p_job AND t.unsigned_step IS NOT NULL);
 	END IF;
 	-- A step that is replaced as unsent must not be claimed before it is withdrawn.
 	IF v_is_correction AND NOT p_is_dry THEN

@@ -139,6 +139,27 @@ class SignedLinks(Case):
                             replay(receipts[step])
                     self.assertEqual((work(), endings()), ([], [("SUCCEEDED", 2)]))
 
+    def test_a_link_may_gain_or_lose_its_signature(self):
+        def public():
+            return link().split("?")[0]
+
+        for first, second in (link, public), (public, link):
+            for steps in [*itertools.permutations([0, 1, "repeat"]), ["erase"]]:
+                with self.subTest(first=first.__name__, steps=steps):
+                    lose()
+                    order(film(first(), last=first()))
+                    receipts = work()
+                    if "erase" not in steps:
+                        lose()
+                    for step in *steps, "repeat":
+                        if step == "repeat":
+                            order(film(second(), last=second()))
+                        elif step == "erase":
+                            db.execute(ERASE)
+                        else:
+                            replay(receipts[step])
+                    self.assertEqual((work(), endings()), ([], [("SUCCEEDED", 2)]))
+
     def test_receipts_of_the_last_release_match_the_exact_order(self):
         for steps in itertools.permutations([0, 1, "repeat"]):
             with self.subTest(steps):
@@ -171,20 +192,21 @@ class SignedLinks(Case):
                 self.assertEqual(len(work()), 2)
 
     def test_a_task(self):
-        def enqueue(photo="ann.png"):
-            return db.execute("SELECT payonce.enqueue('clip', %s, dedupe_key => 'k')", {"url": link(photo=photo)})
+        def enqueue(is_signed, photo="ann.png"):
+            url = link(photo=photo) if is_signed else link(photo=photo).split("?")[0]
+            return db.execute("SELECT payonce.enqueue('clip', %s, dedupe_key => 'k')", {"url": url})
 
-        for is_repeat_first in False, True:
-            with self.subTest(is_repeat_first=is_repeat_first):
+        for is_repeat_first, was_signed, is_signed in itertools.product([False, True], repeat=3):
+            with self.subTest(is_repeat_first=is_repeat_first, was_signed=was_signed, is_signed=is_signed):
                 lose()
-                enqueue()
+                enqueue(was_signed)
                 receipts = work()
                 lose()
                 if is_repeat_first:
-                    enqueue()
+                    enqueue(is_signed)
                 replay(*receipts)
-                self.assertRaisesRegex(Refused, "another input", enqueue, "bob.png")
-                enqueue()
+                self.assertRaisesRegex(Refused, "another input", enqueue, is_signed, "bob.png")
+                enqueue(is_signed)
                 self.assertEqual(work(), [])
 
     def test_a_gateway_call(self):
