@@ -1,156 +1,145 @@
-"""The operations of the task API, and which of them may be repeated.
+"""The operations of the task API, and which of them may be repeated."""
 
-Each yields its calls and is sent their JSON, so that the synchronous and the asynchronous class can both run it.
-"""
-
+import contextlib
 import dataclasses
 import functools
 import json
 import math
 import os
 import time
-from collections.abc import AsyncIterable, Callable, Generator, Iterable, Iterator, Mapping
-from typing import IO, Any, TypeVar, cast
+from collections.abc import AsyncIterable, Callable, Iterable, Iterator, Mapping
+from typing import IO, Any, Generic, TypeVar, cast
 from urllib.parse import quote
 
 import httpx
 
 from . import _types as api
-from ._requests import Call
+from ._errors import NoSuchObjectError, PurgedError
+from ._requests import Call, Client, File, Transport
 
-T = TypeVar("T")
-Steps = Generator[Call, Any, T]
+F = TypeVar("F", bound=File)
 
 OPEN = "WAITING", "PENDING", "RUNNING", "SUBMITTED"
 # Below the usual idle timeout of a proxy.
 WAIT_S = 25
 
 
-def upload(
-    source: api.UploadSource, *, customer: str | None = None, name: str | None = None, type: str | None = None
-) -> Steps[str]:
-    """Stores a file, and returns the `from` of a reference to it. An iterator or a pipe is sent only once."""
-    if type and not is_header(type):
-        raise ValueError(f"{type!r} is not a media type")
-    call = Call("POST", "/attachments", query={"customer": customer, "name": name}, extra_seconds=300)
-    call.headers = {"content-type": type} if type else {}
-    call.open_body, can_reopen = opener(source)
-    call.repeat = "limited" if can_reopen else "never"
-    attachment = yield call
-    return str(attachment["from"])
+class Operations(Client[Transport], Generic[Transport, F]):
+    _file_class: type[F]
+
+    async def upload(
+        self, source: api.UploadSource, *, customer: str | None = None, name: str | None = None, type: str | None = None
+    ) -> str:
+        """Stores a file, and returns the `from` of a reference to it. An iterator or a pipe is sent only once."""
+        if type and not is_header(type):
+            raise ValueError(f"{type!r} is not a media type")
+        call = Call("POST", "/attachments", query={"customer": customer, "name": name}, extra_seconds=300)
+        call.headers = {"content-type": type} if type else {}
+        call.open_body, can_reopen = opener(source)
+        call.repeat = "limited" if can_reopen else "never"
+        attachment = await self._send(call)
+        return str(attachment["from"])
+
+    async def estimate(self, order: api.NewTask | api.NewJob, *, key: str | None = None) -> api.Estimate:
+        """With a job's key, the cost is what that edit of the job would buy."""
+        return cast(api.Estimate, await self._send(post("/estimate", key, order)))
+
+    async def create_task(self, key: str, task: api.NewTask) -> api.TaskSummary:
+        """Orders a task once, however often it is called with this key."""
+        return cast(api.TaskSummary, await self._send(post("/tasks", checked_key(key), task)))
+
+    async def get_task(self, id: int) -> api.Task:
+        call = Call("GET", f"/tasks/{segment(id)}")
+        return await self._with_whole_output(await self._send(call), call)
+
+    async def wait_for_task(self, id: int, *, timeout: float = math.inf) -> api.Task:
+        """Returns when the task has ended or is parked, however long the gateway is away, or raises TimeoutError."""
+        call = Call("GET", f"/tasks/{segment(id)}", "forever", deadline=time.monotonic() + timeout)
+        return await self._with_whole_output(await self._wait(call), call)
+
+    async def cancel_task(self, id: int) -> api.Cancellation:
+        return cast(api.Cancellation, await self._send(Call("POST", f"/tasks/{segment(id)}/cancel", "never")))
+
+    async def retry_task(self, id: int) -> api.TaskSummary:
+        """Buys a failed or canceled task again. Each call for this id returns the same new task."""
+        return cast(api.TaskSummary, await self._send(Call("POST", f"/tasks/{segment(id)}/retry")))
+
+    async def create_job(self, key: str, job: api.NewJob) -> api.Job:
+        """Orders a job once. Other steps under the same key are an edit, which buys what has changed."""
+        return cast(api.Job, await self._send(post("/jobs", checked_key(key), job)))
+
+    async def get_job(self, id: int) -> api.Job:
+        """Reads a job's state in one request, without its outputs."""
+        return cast(api.Job, await self._send(Call("GET", f"/jobs/{segment(id)}")))
+
+    async def get_job_result(self, id: int) -> api.JobResult:
+        """Reads a job with the outputs that it has now."""
+        call = Call("GET", f"/jobs/{segment(id)}")
+        return await self._with_outputs(await self._send(call), call)
+
+    async def wait_for_job(self, id: int, *, timeout: float = math.inf) -> api.JobResult:
+        """Like wait_for_task(). A job is parked once nothing runs and one of its tasks is parked."""
+        call = Call("GET", f"/jobs/{segment(id)}", "forever", deadline=time.monotonic() + timeout)
+        return await self._with_outputs(await self._wait(call), call)
+
+    async def cancel_job(self, id: int) -> api.Job:
+        return cast(api.Job, await self._send(Call("POST", f"/jobs/{segment(id)}/cancel", "never")))
+
+    async def retry_job(self, id: int) -> api.Job:
+        """Buys the failed and canceled steps again, at each call. After an UnavailableError, read the job first."""
+        return cast(api.Job, await self._send(Call("POST", f"/jobs/{segment(id)}/retry", "never")))
+
+    async def delete_customer(self, name: str) -> api.Erasure:
+        """Cancels and erases this client's tasks and uploads of a customer."""
+        return cast(api.Erasure, await self._send(Call("DELETE", f"/customers/{segment(name)}")))
+
+    async def download(self, task_id: int, *, index: int = 0, range: str | None = None) -> F:
+        """`index` is the position in the task's `files`, and `range` the value of a Range header."""
+        return self._file_class(await self._send(get_file(task_id, index, range, (200, 206))))
+
+    async def serve_file(self, customer: str, task_id: int, *, index: int = 0, range: str | None = None) -> F:
+        """Returns the response for a browser. It is 404 for another customer's file, as for a missing one."""
+        with contextlib.suppress(NoSuchObjectError, PurgedError):
+            task = await self._send(Call("GET", f"/tasks/{segment(task_id)}"))
+            if customer and task["customer"] == customer:
+                return self._file_class(await self._send(get_file(task_id, index, range, (200, 206, 416))))
+        return self._file_class(httpx.Response(404))
+
+    async def _list_page(
+        self, filters: api.ListOptions, before: int | None
+    ) -> tuple[list[api.TaskSummary], int | None]:
+        """Returns the tasks, and the `before` of the next page if there is one."""
+        page = await self._send(Call("GET", "/tasks", query={**filters, "before": before}))
+        return page["tasks"], page["tasks"][-1]["id"] if page["next"] else None
+
+    async def _wait(self, call: Call) -> Any:  # noqa: ANN401
+        while True:
+            current = await self._send(dataclasses.replace(call, query={"wait": WAIT_S}, extra_seconds=WAIT_S))
+            if current["status"] not in OPEN:
+                return current
+
+    async def _with_whole_output(self, task: api.Task, call: Call) -> api.Task:
+        """In place of a response above 1 MiB, the API gives the URL of a file."""
+        for index, file in enumerate(task["files"]):
+            if file["url"] == task["output"] and file["type"] == "application/json":
+                task["output"] = await self._send(dataclasses.replace(call, path=f"/tasks/{task['id']}/files/{index}"))
+        return task
+
+    async def _with_outputs(self, job: api.Job, call: Call) -> api.JobResult:
+        tasks = []
+        for summary in job["tasks"]:
+            task = await self._send(dataclasses.replace(call, path=f"/tasks/{summary['id']}"))
+            tasks.append(await self._with_whole_output(task, call))
+        steps = {task["step"]: task for task in tasks if task["step"] is not None}
+        return cast(api.JobResult, {**job, "tasks": tasks, "steps": steps})
 
 
-def estimate(order: api.NewTask | api.NewJob, *, key: str | None = None) -> Steps[api.Estimate]:
-    """With a job's key, the cost is what that edit of the job would buy."""
-    return cast(api.Estimate, (yield post("/estimate", key, order)))
-
-
-def create_task(key: str, task: api.NewTask) -> Steps[api.TaskSummary]:
-    """Orders a task once, however often it is called with this key."""
-    return cast(api.TaskSummary, (yield post("/tasks", checked_key(key), task)))
-
-
-def get_task(id: int) -> Steps[api.Task]:
-    call = Call("GET", f"/tasks/{segment(id)}")
-    return (yield from with_whole_output((yield call), call))
-
-
-def wait_for_task(id: int, *, timeout: float = math.inf) -> Steps[api.Task]:
-    """Returns when the task has ended or is parked, however long the gateway is away, or raises TimeoutError."""
-    call = Call("GET", f"/tasks/{segment(id)}", "forever", deadline=time.monotonic() + timeout)
-    task = yield from wait(call)
-    return (yield from with_whole_output(task, call))
-
-
-def cancel_task(id: int) -> Steps[api.Cancellation]:
-    return cast(api.Cancellation, (yield Call("POST", f"/tasks/{segment(id)}/cancel", "never")))
-
-
-def retry_task(id: int) -> Steps[api.TaskSummary]:
-    """Buys a failed or canceled task again. Each call for this id returns the same new task."""
-    return cast(api.TaskSummary, (yield Call("POST", f"/tasks/{segment(id)}/retry")))
-
-
-def create_job(key: str, job: api.NewJob) -> Steps[api.Job]:
-    """Orders a job once. Other steps under the same key are an edit, which buys what has changed."""
-    return cast(api.Job, (yield post("/jobs", checked_key(key), job)))
-
-
-def get_job(id: int) -> Steps[api.Job]:
-    """Reads a job's state in one request, without its outputs."""
-    return cast(api.Job, (yield Call("GET", f"/jobs/{segment(id)}")))
-
-
-def get_job_result(id: int) -> Steps[api.JobResult]:
-    """Reads a job with the outputs that it has now."""
-    call = Call("GET", f"/jobs/{segment(id)}")
-    return (yield from with_outputs((yield call), call))
-
-
-def wait_for_job(id: int, *, timeout: float = math.inf) -> Steps[api.JobResult]:
-    """Like wait_for_task(). A job is parked once nothing runs and one of its tasks is parked."""
-    call = Call("GET", f"/jobs/{segment(id)}", "forever", deadline=time.monotonic() + timeout)
-    job = yield from wait(call)
-    return (yield from with_outputs(job, call))
-
-
-def cancel_job(id: int) -> Steps[api.Job]:
-    return cast(api.Job, (yield Call("POST", f"/jobs/{segment(id)}/cancel", "never")))
-
-
-def retry_job(id: int) -> Steps[api.Job]:
-    """Buys the failed and canceled steps again, at each call. After an UnavailableError, read the job first."""
-    return cast(api.Job, (yield Call("POST", f"/jobs/{segment(id)}/retry", "never")))
-
-
-def delete_customer(name: str) -> Steps[api.Erasure]:
-    """Cancels and erases this client's tasks and uploads of a customer."""
-    return cast(api.Erasure, (yield Call("DELETE", f"/customers/{segment(name)}")))
-
-
-def list_page(filters: api.ListOptions, before: int | None) -> Steps[tuple[list[api.TaskSummary], int | None]]:
-    """Returns the tasks, and the `before` of the next page if there is one."""
-    page = yield Call("GET", "/tasks", query={**filters, "before": before})
-    return page["tasks"], page["tasks"][-1]["id"] if page["next"] else None
-
-
-def open_file(task_id: int, index: int, range: str | None, statuses: tuple[int, ...]) -> Steps[httpx.Response]:
+def get_file(task_id: int, index: int, range: str | None, statuses: tuple[int, ...]) -> Call:
     call = Call("GET", f"/tasks/{segment(task_id)}/files/{segment(index)}", streams=statuses)
     # HTTP lets a server ignore an invalid range.
     if range and is_header(range):
         call.headers["range"] = range
-    return cast(httpx.Response, (yield call))
-
-
-def open_own_file(customer: str, task_id: int, index: int, range: str | None) -> Steps[httpx.Response]:
-    task = yield Call("GET", f"/tasks/{segment(task_id)}")
-    if not customer or task["customer"] != customer:
-        return httpx.Response(404)
-    return (yield from open_file(task_id, index, range, (200, 206, 416)))
-
-
-def wait(call: Call) -> Steps[Any]:
-    while True:
-        current = yield dataclasses.replace(call, query={"wait": WAIT_S}, extra_seconds=WAIT_S)
-        if current["status"] not in OPEN:
-            return current
-
-
-def with_whole_output(task: api.Task, call: Call) -> Steps[api.Task]:
-    """In place of a response above 1 MiB, the API gives the URL of a file."""
-    for index, file in enumerate(task["files"]):
-        if file["url"] == task["output"] and file["type"] == "application/json":
-            task["output"] = yield dataclasses.replace(call, path=f"/tasks/{task['id']}/files/{index}")
-    return task
-
-
-def with_outputs(job: api.Job, call: Call) -> Steps[api.JobResult]:
-    tasks = []
-    for summary in job["tasks"]:
-        task = yield dataclasses.replace(call, path=f"/tasks/{summary['id']}")
-        tasks.append((yield from with_whole_output(task, call)))
-    steps = {task["step"]: task for task in tasks if task["step"] is not None}
-    return cast(api.JobResult, {**job, "tasks": tasks, "steps": steps})
+    return call
 
 
 def post(path: str, key: str | None, order: Mapping[str, object]) -> Call:

@@ -1,5 +1,6 @@
-"""What both classes share below the operations: building a request, reading an error, and backoff."""
+"""What both classes share below the operations: sending a call, reading an error, and backoff."""
 
+import abc
 import contextlib
 import dataclasses
 import math
@@ -45,7 +46,7 @@ class Call:
         return left
 
 
-class Client(Generic[Transport]):
+class Client(abc.ABC, Generic[Transport]):
     _transport_class: type[Transport]
 
     def __init__(self, url: str, key: str, *, timeout: float = 60, retry_for: float = 60) -> None:
@@ -73,21 +74,28 @@ class Client(Generic[Transport]):
             extensions={"timeout": timeout.as_dict()},
         )
 
-    def _pauses(self, call: Call) -> Callable[[UnavailableError], float]:
-        """Returns a function that gives the pause after each failure, or raises it if the call is over."""
+    async def _send(self, call: Call) -> Any:  # noqa: ANN401
         backoff, give_up_at = 0.125, math.inf
+        while True:
+            try:
+                with network_errors():
+                    response = await self._exchange(call)
+                return response if response.status_code in call.streams else json_of(response)
+            except UnavailableError as error:
+                backoff = min(2 * backoff, 5)
+                give_up_at = min(give_up_at, time.monotonic() + self._retry_for)
+                # The jitter keeps clients that failed together from returning together.
+                pause = error.retry_after + backoff * random.uniform(0.5, 1)
+                if call.repeat == "never" or (call.repeat == "limited" and time.monotonic() + pause > give_up_at):
+                    raise
+                await self._sleep(min(pause, call.seconds_left()))
 
-        def pause_after(error: UnavailableError) -> float:
-            nonlocal backoff, give_up_at
-            backoff = min(2 * backoff, 5)
-            give_up_at = min(give_up_at, time.monotonic() + self._retry_for)
-            # The jitter keeps clients that failed together from returning together.
-            pause = error.retry_after + backoff * random.uniform(0.5, 1)
-            if call.repeat == "never" or (call.repeat == "limited" and time.monotonic() + pause > give_up_at):
-                raise error
-            return min(pause, call.seconds_left())
+    @abc.abstractmethod
+    async def _exchange(self, call: Call) -> httpx.Response:
+        """Makes one attempt, and reads the response unless the call streams it."""
 
-        return pause_after
+    @abc.abstractmethod
+    async def _sleep(self, seconds: float) -> None: ...
 
 
 class File:
