@@ -62,7 +62,7 @@ static const struct work_rule rules[] = {
 	{ "providers", HEALTH_WARN,
 	    "SELECT problem AS text, advice AS next "
 	    "FROM payonce.missing_providers()", NULL },
-	{ "models", HEALTH_WARN, sql_doctor_models, NULL },
+	{ "kinds", HEALTH_WARN, sql_doctor_models, NULL },
 	{ "versions", HEALTH_WARN,
 	    "SELECT 'the hosts run ' || string_agg(version, ', ' ORDER BY "
 	    "regexp_match(version, '([0-9]+)[.]([0-9]+)')::numeric[], version) "
