@@ -248,12 +248,17 @@ DECLARE
 	v_url		text := format('%s/tasks/%s', c.base, p_id);
 	v_output	text;
 	v_files		jsonb := '[]'::jsonb;
+	v_saved		jsonb;
 	v_blacked_out	int[];
 	v_explanation	text;
 	f		record;
 BEGIN
 	t := payonce.task_without_input(p_id);
-	v_blacked_out := payonce.blacked_out_files(t.result);
+	-- Orders and progress polls are about tasks without a result.
+	IF t.result IS NOT NULL THEN
+		v_saved := payonce.api_files(t);
+		v_blacked_out := payonce.blacked_out_files(t.result);
+	END IF;
 	IF t.status = 'OUTCOME_UNKNOWN' THEN
 		v_explanation := payonce.parked_explanation(payonce.task_cause(t),
 		    t.result IS NOT NULL, t.remote_request_id IS NOT NULL, payonce.unwanted(t));
@@ -262,8 +267,7 @@ BEGIN
 		v_output := (t.result->'output')::text;
 	END IF;
 	FOR f IN SELECT a.v, a.n::int - 1 AS n, format('%s/files/%s', v_url, a.n - 1) AS url
-	    FROM jsonb_array_elements(payonce.api_files(t))
-	    WITH ORDINALITY a(v, n)
+	    FROM jsonb_array_elements(v_saved) WITH ORDINALITY a(v, n)
 	LOOP
 		v_files := v_files || jsonb_build_object('url', f.url,
 		    'type', f.v->'type', 'bytes', f.v->'bytes',
