@@ -334,14 +334,14 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER
 AS $$
 DECLARE
 	m		record;
-	v_names		text[] := '{}';
-	v_values	json[] := '{}';
+	v_names		text[] := ARRAY[]::text[];
+	v_values	json[] := ARRAY[]::json[];
 BEGIN
 	FOR m IN SELECT * FROM json_each(body) LOOP
 		IF m.key = 'input' THEN
 			input := m.value;
 			IF json_typeof(input) = 'object' THEN
-				m.value := '{}';
+				m.value := '{}'::json;
 			END IF;
 		END IF;
 		v_names := v_names || m.key;

@@ -283,7 +283,7 @@ BEGIN
 	END IF;
 	v_values := array_remove(array_remove(array_remove(v_values, NULL), ''), '[]');
 	IF cardinality(v_values) = 0 THEN
-		RETURN '{-}';
+		RETURN ARRAY['-'];
 	END IF;
 	RETURN array_append(v_values, '*');
 END $$;
