@@ -7,6 +7,7 @@ import subprocess
 import threading
 import time
 import unittest
+from collections.abc import Iterator
 from typing import Any
 
 from harness import processes, run_rig
@@ -14,6 +15,7 @@ from harness.testcase import TestCase, need
 from mocks.server import Request, Scripted
 
 JSON, KEYS = {"Content-Type": "application/json"}, ["OPENAI_API_KEY"]
+SSE = {"Content-Type": "text/event-stream"}
 MESSAGE = "The server had an error while processing your request. Sorry about that!"
 CONNECT = "export its key .* remove the vendor's address from its settings"
 HEAD = """
@@ -31,6 +33,21 @@ import openai
 for _ in range(3):
     try: openai.chat.completions.create(model="gpt-4o-mini", messages=[{"role": "user", "content": "a"}]); break
     except openai.APIError: pass
+"""
+# It leaves a stalled stream after the stop reason, and retries as an SDK does once it is told to.
+STREAM = """
+import time
+def stream(retries):
+    body = json.dumps({"model": "gpt-4o-mini", "stream": True, "messages": ["stalls"]}).encode()
+    return urllib.request.urlopen(urllib.request.Request(O + "/chat/completions", body, {
+        "Authorization": "Bearer " + KEY, "Content-Type": "application/json", "X-Stainless-Retry-Count": retries}))
+print(flush=True)
+time.sleep(7)
+with stream("0") as reply:
+    while b"stop" not in reply.readline(): pass
+print(flush=True)
+sys.stdin.read()
+assert b"[DONE]" in stream("1").read()
 """
 JOB = "send(P + '/jobs', [1]); assert 'good' in send(P + '/jobs/job_1234/result')"
 
@@ -56,7 +73,7 @@ class Vendor(Scripted):
                 "choices": [{"finish_reason": "stop", "message": {"content": "good"}}],
             }
             status, body = self.posts.pop(0) if self.posts else (200, good)
-        return status, JSON, body
+        return status, SSE if isinstance(body, Iterator) else JSON, body
 
 
 def error(status: int) -> tuple[int, Any]:
@@ -279,6 +296,28 @@ class Silence(Case):
         self.read_until(runs[-1], f"arrived yet.*\n.*{CONNECT}")
         for run in runs:
             self.assertNotIn("arrived yet", run_rig.finish(run)[1])
+
+    def test_the_check_does_not_end_the_wait_for_a_retry(self) -> None:
+        """The silent run begins later, so the program's ten seconds have passed when it is warned."""
+
+        def stall() -> Iterator[bytes]:
+            yield b'data: {"choices": [{"index": 0, "delta": {"content": "a"}, "finish_reason": "stop"}]}\n\n'
+            may_end.wait()
+            yield b"data: [DONE]\n\n"
+
+        may_end, before = threading.Event(), vendor.sent
+        self.addCleanup(may_end.set)
+        vendor.posts = [(200, stall())]
+        (site.top / "program.py").write_text(HEAD + STREAM)
+        run = site.run("stalls", "python3", "program.py", keys=[*KEYS, "FAL_KEY"])
+        run.stdout.readline()
+        silent = site.run("clock", "cat", keys=KEYS)
+        run.stdout.readline()
+        self.read_until(silent, "arrived yet")
+        may_end.set()
+        run_rig.finish(run)
+        run_rig.finish(silent)
+        self.assertEqual(vendor.sent - before, 1)
 
     def test_a_question_without_a_reply(self) -> None:
         def is_asked(typed: str) -> bool:
