@@ -275,6 +275,21 @@ returns_files(const struct provider *p)
 	return false;
 }
 
+/*
+ * A copy of a file inherits media_models.  But a task's input and artifacts
+ * show nothing if the copy sets the modalities itself, or stores no files.
+ */
+static bool
+can_miss_media(const struct provider *p, const struct desc *d)
+{
+	const struct desc_item	*body = desc_find(d, "submit.body");
+
+	if (p->answer.media_models.count == 0 || !returns_files(p))
+		return false;
+	return body == NULL || body->nvalues == 0 ||
+	    strcasestr(body->values[0], "modalities") == NULL;
+}
+
 int
 chat_put_rules(const struct provider *p, const struct desc *d, struct buf *out)
 {
@@ -293,7 +308,7 @@ chat_put_rules(const struct provider *p, const struct desc *d, struct buf *out)
 	    put_words(out, "complete", &a->complete) != 0 ||
 	    put_words(out, "truncated", &a->truncated) != 0 ||
 	    put_words(out, "refused", &a->refused) != 0 ||
-	    (a->media_models.count > 0 &&
+	    (can_miss_media(p, d) &&
 	    put_words(out, "media_models", &a->media_models) != 0) ||
 	    put_text(out, "thought_end", a->thought_end) != 0 ||
 	    put_text(out, "thought_start", a->thought_start) != 0 ||

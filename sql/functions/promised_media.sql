@@ -100,7 +100,12 @@ BEGIN
 	IF payonce.text_at(p_result->'output', '[
 	    "$.steps[*] ? (@.type == \"model_output\").content[*].uri", "$.outputs[*].uri",
 	    "$.candidates[*].content.parts[*].fileData.fileUri",
-	    "$.choices[*].message.images[*].image_url.url"]') <> '' THEN
+	    "$.choices[*].message.images[*].image_url.url",
+	    "$.choices[*].message.content[*].image_url.url"]') <> '' THEN
+		RETURN NULL;
+	END IF;
+	-- A copy of a provider file may call countTokens, which generates nothing.
+	IF p_result->'output' ? 'totalTokens' THEN
 		RETURN NULL;
 	END IF;
 	SELECT * INTO t FROM payonce.generation_task g WHERE g.id = p_task;
@@ -118,12 +123,16 @@ BEGIN
 	    OR EXISTS (SELECT FROM payonce.call c WHERE c.task_id = t.id) THEN
 		RETURN NULL;
 	END IF;
-	-- A response that is too long for the row cannot be searched for a function call.
-	IF jsonb_typeof(p_result->'output') = 'string' AND v_input ? 'tools' THEN
+	-- A response that is too long for the row cannot be searched for a function call, or for
+	-- a picture within a chat message.
+	IF jsonb_typeof(p_result->'output') = 'string' AND v_input ?| '{tools, messages}' THEN
 		RETURN NULL;
 	END IF;
 	a := payonce.read_answer(v_rules, p_result);
 	IF a.tools IS NOT NULL OR a.stop = 'requires_action' THEN
+		RETURN NULL;
+	END IF;
+	IF a.text ~ 'data:(image|audio|video)/[^;]+;base64,[A-Za-z0-9+/]' THEN
 		RETURN NULL;
 	END IF;
 	IF payonce.is_unusable_row(t, p_result, v_rules) THEN

@@ -44,6 +44,15 @@ IN_WORDS = {
     "gemini_interactions": interaction({"type": "model_output", "content": [{"type": "text", "text": WORDS}]}),
     "openrouter_chat": chat(content=WORDS),
 }
+# A user's change to the provider gemini, and a response that is right with it.
+COPIES = {
+    "inline": ("result { artifact = {'text /candidates/*/content/parts/*/text'} }", gemini({"text": WORDS}, PICTURE)),
+    "counter": ("result { complete_if = {'/totalTokens'} }", {"totalTokens": 5}),
+    "captions": (
+        """submit { body = '{"+":"{input}", "generationConfig":{"responseModalities":["TEXT"]}}' }""",
+        IN_WORDS["gemini"],
+    ),
+}
 
 
 def answer_with(response):
@@ -162,15 +171,24 @@ class Words(TestCase):
 
     def test_media_in_other_forms_succeeds(self):
         clip, own = "gs://clips/a.mp4", {"storageUri": "gs://clips/"}
-        picture = {"image_url": {"url": "data:image/png;base64," + PICTURE["inlineData"]["data"]}}
+        link = "data:image/png;base64," + PICTURE["inlineData"]["data"]
+        picture = {"image_url": {"url": link}}
         delivered = {"type": "model_output", "content": [{"type": "video", "uri": clip}]}
         for provider, request, response in [
             ("vertex_gemini", ASK | own, gemini({"text": WORDS}, {"fileData": {"fileUri": clip}})),
             ("gemini_interactions", own, interaction(delivered)),
             ("openrouter_chat", {}, chat(content=WORDS, images=[picture])),
+            ("openrouter_chat", {}, chat(content=[{"type": "image_url"} | picture])),
+            ("openrouter_chat", {}, chat(content=f"![a fox]({link})")),
+            ("openrouter_chat", {"messages": []}, chat(content=f"![a fox]({link}{'A' * 3_000_000})")),
         ]:
             with self.subTest(provider):
                 self.assertEqual(buy(provider, BANANA, request, response)["status"], "SUCCEEDED")
+
+    def test_copies_of_a_provider_file_that_store_no_media_succeed(self):
+        for name, (_, response) in COPIES.items():
+            with self.subTest(name):
+                self.assertEqual(buy(name, BANANA, ASK, response)["status"], "SUCCEEDED")
 
     def test_what_was_parked_or_refused_stays_so(self):
         self.assertEqual(buy("gemini", BANANA, ASK, gemini())["status"], "OUTCOME_UNKNOWN")
@@ -222,6 +240,9 @@ if __name__ == "__main__":
     AUTHORIZATION = {"authorization": f"Bearer {KEY}"}
     KINDS = [v.kind(name, name, "/v1beta", more="model = m  models = {'*'}") for name in IN_WORDS]
     KINDS = [text.replace("breaker = 1000", "breaker = 2") for text in KINDS]
+    for name, (change, _) in COPIES.items():
+        KINDS.append(f"provider {name} {{ like = gemini  {change} }}\n")
+        KINDS.append(v.kind(name, name, "/v1beta", more=f"model = {BANANA}"))
     RENDER = 'kind cut { command = {"/bin/echo", "{}"} }\n'
     v.configure(RENDER, *KINDS, v.kind("animate", "gemini", "/v1beta", more="model = gemini-2.5-flash"))
     gateway = v.Gateway()
