@@ -131,6 +131,7 @@ class Bills(TestCase):
             (0.42, "kling", "kling-v2-6", {}, kling("3", "0")),
             (4, "dashscope", "wan3.0-video", wan_request, wan(20)),
             (1, "dashscope", "wan3.0-video", wan_request, wan(5)),
+            (0.5, "dashscope", "wan2.6-t2v", {"parameters": {"size": "1088*832"}}, wan(5)),
             (2.7648, "ark", SEEDANCE, SOURCE, ark(432_000)),
             (4.5684, "ark", SEEDANCE, {"resolution": "4k"}, ark(972_000)),
             (1.1556, "ark", SEEDANCE, {}, ark(108_000)),
@@ -172,6 +173,14 @@ class Bills(TestCase):
         self.assertEqual({model for _, model, _ in unbilled}, GUESSED.keys())
         for _, model, request in unbilled:
             self.assertIn(GUESSED[model], json.dumps(request), model)
+
+    def test_a_prompt_may_set_the_duration_at_byteplus(self):
+        models = re.findall(r"(?m)^model (\S*seedance\S*)", blocks_by_vendor()["byteplus"])
+        self.assertGreater(len(models), 5)
+        prompted = {"content": [{"type": "text", "text": "a fox --dur 12"}]}
+        for request, is_guess in (prompted, True), ({"duration": 12}, False):
+            found = marks([("ark", model, request) for model in models])
+            self.assertEqual(["caveat" in mark for mark in found], [is_guess] * len(models))
 
     def test_unchanged_prices_keep_their_corrections(self):
         for provider, model, listed, own in TARIFFS:
