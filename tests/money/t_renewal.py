@@ -292,6 +292,23 @@ class Instance(Case):
             paste(renewal)
         self.assertIn("$0.40 spent", batch(*words))
 
+    def test_the_advice_for_a_picture_model(self):
+        """Each picture has 1,000 tokens at $60 for a million.  The model's text would cost $3."""
+        part = {"inlineData": {"mimeType": "image/png", "data": "iVBORw0KGgo="}}
+        usage = {"candidatesTokenCount": 1000, "candidatesTokensDetails": [{"modality": "IMAGE", "tokenCount": 1000}]}
+        response = {"candidates": [{"content": {"parts": [part]}, "finishReason": "STOP"}], "usageMetadata": usage}
+        vendor = Scripted(lambda _: (200, JSON, response))
+        google = {"keys": ["GEMINI_API_KEY"], "GOOGLE_GEMINI_BASE_URL": vendor.url}
+        words = "gemini", "pictures", ["a fox", "a cat"], "--model=gemini-nano-banana-77"
+        self.assertIn("with its highest output rate", " ".join(batch(*words, "--dry-run", **google).split()))
+        said = batch(*words, "--max-spend=50", status=1, **google)
+        self.assertIn("pictures, sound or video have a higher output price, give that", " ".join(said.split()))
+        _, setting, *_ = commands(said)
+        for _ in range(2):
+            paste(setting.replace("--input USD", "--input 0.5").replace("--output USD", "--output 60"))
+            self.assertIn("$0.12 spent", batch(*words, "--max-spend=50", **google))
+        self.assertEqual(len([request for request in vendor.seen if request.body]), 2)
+
     def test_old_prices_are_named_under_a_limit(self):
         publish({"gpt-80": (1, 1)})
         payonce("prices", "import", "--date", days_ago(92))
