@@ -2,6 +2,7 @@
 // usage: takes.mjs CHROMIUM PROFILE PAGE [NAME=TAKE...]
 // With PAYONCE_PICTURES=DIR, screenshots are saved there.
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { pathToFileURL } from "node:url";
 import { open } from "../lib/chromium.mjs";
 
@@ -15,13 +16,24 @@ const back = () => page.ask(`new Promise((yes) => {
 	history.back();
 })`);
 
+// A load that finds no choices must not erase them for the next one.
+async function loadWithoutStoredChoices() {
+	const { identifier } = await page.send("Page.addScriptToEvaluateOnNewDocument", { source: "Storage.prototype.getItem = () => null" });
+	await page.visit(pathToFileURL(path).href);
+	assert.equal(await command(), "");
+	await page.send("Page.removeScriptToEvaluateOnNewDocument", { identifier });
+}
+
 // Under load, Chromium gives about one load in a hundred of a file: URL an empty localStorage.
 // A key that the page does not use identifies such a load, which is then repeated.
+// Its value is new, because the profile keeps those of earlier runs.
 async function revisit() {
-	await page.ask(`localStorage.setItem("canary", "set")`);
+	const canary = randomUUID();
+	await page.ask(`localStorage.setItem("canary", "${canary}")`);
+	await loadWithoutStoredChoices();
 	for (let loads = 0; loads < 3; loads++) {
 		await page.visit(pathToFileURL(path).href);
-		if (await page.ask(`localStorage.getItem("canary")`) === "set")
+		if (await page.ask(`localStorage.getItem("canary")`) === canary)
 			return;
 	}
 	assert.fail("localStorage was empty after three loads");

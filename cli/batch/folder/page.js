@@ -131,7 +131,8 @@ function saveChoices() {
 	}
 }
 
-// A newer page may have other rows or takes under the same numbers.
+// A newer page may have other rows or takes under the same numbers. Nothing is saved
+// here, since a load that finds no choices would then erase them.
 function loadChoices() {
 	try {
 		const saved = JSON.parse(localStorage.getItem(storageKey) ?? "{}");
@@ -141,7 +142,7 @@ function loadChoices() {
 	} catch {
 		// The page then begins without choices.
 	}
-	saveChoices();
+	compose();
 }
 
 /** @param {HTMLElement} row */
