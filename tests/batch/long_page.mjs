@@ -17,7 +17,7 @@ try {
 	await page.ask(`document.getElementById("search").focus()`);
 	await page.type(text);
 	await page.click(".mark", false);
-	await page.visit(pathToFileURL(path).href);
+	await page.revisit(pathToFileURL(path).href);
 	const seen = { command: await page.ask(`document.getElementById("command").value`),
 	    open: await filter("open"), several: await filter("several") };
 	await page.send("Emulation.setScriptExecutionDisabled", { value: true });

@@ -2,7 +2,6 @@
 // usage: takes.mjs CHROMIUM PROFILE PAGE [NAME=TAKE...]
 // With PAYONCE_PICTURES=DIR, screenshots are saved there.
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
 import { pathToFileURL } from "node:url";
 import { open } from "../lib/chromium.mjs";
 
@@ -22,21 +21,6 @@ async function loadWithoutStoredChoices() {
 	await page.visit(pathToFileURL(path).href);
 	assert.equal(await command(), "");
 	await page.send("Page.removeScriptToEvaluateOnNewDocument", { identifier });
-}
-
-// Under load, Chromium gives about one load in a hundred of a file: URL an empty localStorage.
-// A key that the page does not use identifies such a load, which is then repeated.
-// Its value is new, because the profile keeps those of earlier runs.
-async function revisit() {
-	const canary = randomUUID();
-	await page.ask(`localStorage.setItem("canary", "${canary}")`);
-	await loadWithoutStoredChoices();
-	for (let loads = 0; loads < 3; loads++) {
-		await page.visit(pathToFileURL(path).href);
-		if (await page.ask(`localStorage.getItem("canary")`) === canary)
-			return;
-	}
-	assert.fail("localStorage was empty after three loads");
 }
 
 async function lookAtBothWidths(view) {
@@ -77,7 +61,8 @@ try {
 		assert.equal(await opened(), undefined);
 	}
 	const composed = await command();
-	await revisit();
+	await loadWithoutStoredChoices();
+	await page.revisit(pathToFileURL(path).href);
 	assert.equal(await command(), composed);
 	await lookAtBothWidths("grid");
 	if (choices.length > 0) {
