@@ -114,14 +114,21 @@ is_full(const struct round *r)
 	return pipeline_is_full(r->pipeline) || r->calls >= CALLS_MAX;
 }
 
+/* A large estimate is not stored, but is sent whole each time it is skipped. */
+static bool
+sends_large_body(const struct call *c)
+{
+	return c->state == CALL_STORE ||
+	    (c->api.is_read && c->order.spool != NULL);
+}
+
 static void
 take_turn(struct round *r, struct queue *q)
 {
 	struct call	*c = q->first;
 
 	q->first = c->turn.next;
-	if (c->state == CALL_STORE &&
-	    pipeline_bytes(r->pipeline) >= STORE_BYTES)
+	if (sends_large_body(c) && pipeline_bytes(r->pipeline) >= STORE_BYTES)
 		return;
 	/* The statement of an earlier call may have taken it along. */
 	if (turns_is_waiting(c, r->pipeline)) {

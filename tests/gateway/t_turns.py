@@ -22,6 +22,7 @@ PROBES = """
     CREATE SEQUENCE public.gate MINVALUE 0;
     CREATE SEQUENCE public.job_reads;
     CREATE SEQUENCE public.wait_polls;
+    CREATE TABLE public.estimate (began_at timestamptz);
     CREATE FUNCTION public.pass_gate() RETURNS void LANGUAGE plpgsql AS $$ BEGIN
         WHILE (SELECT last_value FROM public.gate) = 1 LOOP PERFORM pg_sleep(0.01); END LOOP;
     END $$;
@@ -35,6 +36,7 @@ PROBES = """
 # A statement that each of these functions runs first.
 HOOKS = {
     "api_list": "PERFORM public.pass_gate();",
+    "api_estimate": "INSERT INTO public.estimate VALUES (now());",
     "api_job_json": "PERFORM nextval('public.job_reads');",
     "api_ended": "PERFORM nextval('public.wait_polls');",
 }
@@ -168,6 +170,18 @@ class Turns(Case):
         set_gate(False)
         self.assertEqual({receive(connection).status for connection in crowd}, {201})
         self.assertLess(len(self.transactions()), 50)
+
+    def test_large_estimates_do_not_pile_up_in_one_transaction(self):
+        db.execute("DELETE FROM public.estimate")
+        set_gate(True)
+        reads = [send("/tasks")]
+        await_gate()
+        reads += [send("/estimate", LATER | {"input": {"text": "x" * 1100000}}) for _ in range(5)]
+        call("/tasks", LATER)
+        set_gate(False)
+        self.assertEqual({receive(read).status for read in reads}, {200})
+        transactions = db.rows("SELECT count(*) AS n FROM public.estimate GROUP BY began_at")
+        self.assertLessEqual(max(row["n"] for row in transactions), 2)
 
     def test_a_read_sees_what_was_acknowledged(self):
         for _ in range(20):
