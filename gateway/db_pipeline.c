@@ -57,7 +57,9 @@ struct pipeline {
 	char			 reported[ERROR_MAX];	/* in this outage */
 	bool			 has_error;
 	const struct pipeline	*first;		/* NULL: this is the first */
-	unsigned int		 epoch;		/* the first one's reconnects */
+	struct pipeline		*next;		/* a further connection */
+	bool			 must_close;	/* as soon as it is idle */
+	bool			 is_retired;
 	struct mono		 unavailable_at; /* set until it has opened */
 	struct mono		 sent_at, failed_at, stalled_at;
 	PQconninfoOption	*options;	/* until there is a db */
@@ -68,7 +70,7 @@ struct pipeline {
 	char			*prepared[PREPARED_MAX];	/* their SQL */
 };
 
-static void	(*on_refusal)(void *);
+static void	(*on_refusal)(void *, const struct pipeline *);
 static void	*refusal_arg;
 
 static void	on_io(evutil_socket_t, short, void *);
@@ -265,10 +267,8 @@ on_connected(void *arg, PGconn *db)
 
 	p->connector = NULL;
 	p->db = db;
-	if (p->first == NULL && PQstatus(db) == CONNECTION_OK)
-		p->epoch++;
 	if (database_refuses_login(db))
-		on_refusal(refusal_arg);
+		on_refusal(refusal_arg, p);
 	if (PQstatus(db) == CONNECTION_OK)
 		become_idle(p);
 	else
@@ -292,15 +292,36 @@ connect_like(struct pipeline *p)
 	return connector_start(p->base, keys, values, on_connected, p);
 }
 
+/* It opens again when it is needed. */
+static void
+close_further(struct pipeline *p)
+{
+	PQfinish(p->db);
+	p->db = NULL;
+	p->state = UNOPENED;
+}
+
+static void
+request_close(struct pipeline *p)
+{
+	p->must_close = true;
+	if (p->state == IDLE)
+		pipeline_request(p);
+}
+
 static void
 reconnect(struct pipeline *p)
 {
-	p->has_error = p->is_verified = false;
-	if (p->first != NULL) {
-		p->epoch = p->first->epoch;
-		if (!mono_is_set(p->unavailable_at))
-			p->unavailable_at = mono_add_ms(mono_now(), OPEN_MS);
-	}
+	p->has_error = p->is_verified = p->must_close = false;
+	if (p->first == NULL) {
+		/*
+		 * The others may be dead, lead to the former primary, or hold
+		 * the last place under a connection limit.
+		 */
+		for (struct pipeline *f = p->next; f != NULL; f = f->next)
+			request_close(f);
+	} else if (!mono_is_set(p->unavailable_at))
+		p->unavailable_at = mono_add_ms(mono_now(), OPEN_MS);
 	forget_prepared(p);
 	p->connector = p->db == NULL && p->options != NULL ? connect_like(p) :
 	    connector_reset(p->base, p->db, on_connected, p);
@@ -318,8 +339,9 @@ on_io(evutil_socket_t fd, short what, void *arg)
 	struct pipeline	*p = arg;
 
 	(void)fd;
-	if (p->state == BACKOFF && mono_is_set(p->unavailable_at))
-		p->state = UNOPENED;	/* until it is needed again */
+	if (p->state == BACKOFF && p->first != NULL &&
+	    (p->is_broken || mono_is_set(p->unavailable_at)))
+		close_further(p);
 	else if (p->state == BACKOFF && p->is_broken)
 		reconnect(p);
 	else if (p->state == BACKOFF)
@@ -341,7 +363,7 @@ on_identified(void *arg, const PGresult *res)
 		return;
 	report(p, refusal);
 	p->is_broken = true;
-	on_refusal(refusal_arg);
+	on_refusal(refusal_arg, p);
 }
 
 static void
@@ -353,9 +375,8 @@ on_request(evutil_socket_t fd, short what, void *arg)
 	(void)what;
 	if (p->state != IDLE)
 		return;
-	/* This connection may be dead, or lead to the former primary. */
-	if (p->first != NULL && p->epoch != p->first->epoch) {
-		reconnect(p);
+	if (p->must_close) {
+		close_further(p);
 		return;
 	}
 	if (p->is_verified)
@@ -397,7 +418,7 @@ pipeline_new(struct event_base *base, PGconn *db, void (*fill)(void *),
 }
 
 struct pipeline *
-pipeline_new_like(const struct pipeline *first, void (*fill)(void *), void *arg)
+pipeline_new_like(struct pipeline *first, void (*fill)(void *), void *arg)
 {
 	struct pipeline	*p = pipeline_new(first->base, NULL, fill, arg);
 
@@ -406,14 +427,24 @@ pipeline_new_like(const struct pipeline *first, void (*fill)(void *), void *arg)
 	p->first = first;
 	p->options = PQconninfo(first->db);
 	p->password = mem_strdup(PQpass(first->db));
-	if (p->options != NULL && p->password != NULL)
-		return p;
-	pipeline_free(p);
-	return NULL;
+	if (p->options == NULL || p->password == NULL) {
+		pipeline_free(p);
+		return NULL;
+	}
+	p->next = first->next;
+	first->next = p;
+	return p;
 }
 
 void
-pipeline_on_refusal(void (*fn)(void *), void *arg)
+pipeline_retire(struct pipeline *p)
+{
+	p->is_retired = true;
+	request_close(p);
+}
+
+void
+pipeline_on_refusal(void (*fn)(void *, const struct pipeline *), void *arg)
 {
 	on_refusal = fn;
 	refusal_arg = arg;
@@ -438,10 +469,16 @@ pipeline_free(struct pipeline *p)
 	mem_free(p);
 }
 
+static bool
+may_open(const struct pipeline *p)
+{
+	return !p->is_retired && p->first->is_verified && !p->first->is_broken;
+}
+
 void
 pipeline_request(struct pipeline *p)
 {
-	if (p->state == UNOPENED)
+	if (p->state == UNOPENED && may_open(p))
 		reconnect(p);
 	else if (p->state == IDLE)
 		event_active(p->ev_request, EV_TIMEOUT, 0);
@@ -524,6 +561,8 @@ pipeline_is_full(const struct pipeline *p)
 bool
 pipeline_is_unavailable(const struct pipeline *p)
 {
+	if (p->is_retired)
+		return true;
 	return mono_is_set(p->unavailable_at) &&
 	    !mono_is_before(mono_now(), p->unavailable_at);
 }

@@ -30,15 +30,18 @@ struct pipeline	*pipeline_new(struct event_base *, PGconn *,
 		    void (*fill)(void *arg), void *arg);
 /*
  * The same with a connection like the first one's, which opens when it is
- * needed.  It connects again whenever the first one has.
+ * needed.  It stays closed while the first one connects.  Free all together.
  */
-struct pipeline	*pipeline_new_like(const struct pipeline *first,
+struct pipeline	*pipeline_new_like(struct pipeline *first,
 		    void (*fill)(void *arg), void *arg);
+/* Closes a further connection after its transaction.  It stays unavailable. */
+void	pipeline_retire(struct pipeline *);
 /*
  * Sets the function that any pipeline calls each time its login is refused, or
  * it has reached another installation's database.
  */
-void	pipeline_on_refusal(void (*)(void *arg), void *arg);
+void	pipeline_on_refusal(void (*)(void *arg, const struct pipeline *),
+	    void *arg);
 /* Calls no handler. */
 void	pipeline_free(struct pipeline *);
 /* Has fill called as soon as possible, from the event loop. */

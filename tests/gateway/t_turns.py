@@ -190,9 +190,54 @@ class Turns(Case):
             call(path + "/cancel", {})
             self.assertEqual(call(path)["status"], "CANCELED")
 
-    def test_one_connection_is_enough(self):
-        db.execute("ALTER ROLE gateway CONNECTION LIMIT 1")
+
+class Connections(Case):
+    def limit(self, number):
+        db.execute(f"ALTER ROLE gateway CONNECTION LIMIT {number}")
         self.addCleanup(db.execute, "ALTER ROLE gateway CONNECTION LIMIT -1")
+
+    def begin_wait(self):
+        """Returns its task's path and its connection, once the gateway has one more for reads."""
+        disconnect()
+        path = f"/tasks/{call('/tasks', LATER)['id']}"
+        polls = count("wait_polls")
+        wait = send(path + "?wait=300")
+        processes.wait(lambda: count("wait_polls") > polls and connections() == 2, "the wait to begin")
+        return path, wait
+
+    def test_reads_give_the_last_connection_to_orders(self):
+        path, wait = self.begin_wait()
+        self.limit(1)
+        db.execute("""SELECT pg_terminate_backend((SELECT pid FROM pg_stat_activity
+            WHERE usename = 'gateway' ORDER BY backend_start LIMIT 1), 60000)""")
+        call(path + "/cancel", {})
+        self.assertEqual(receive(wait).json["status"], "CANCELED")
+
+    def test_a_reload_needs_no_third_connection(self):
+        path, wait = self.begin_wait()
+        self.limit(2)
+        host.payonce("reload")
+        processes.wait(lambda: "it serves" in self.log(), "the new server")
+        call(path + "/cancel", {})
+        self.assertEqual(receive(wait).json["status"], "CANCELED")
+
+    def test_a_read_does_not_end_a_login_whose_password_has_changed(self):
+        rules = site.cluster.primary.data / "pg_hba.conf"
+        db.execute("ALTER ROLE gateway PASSWORD 'unchecked'")
+        self.addCleanup(db.execute, "SELECT pg_reload_conf()")
+        self.addCleanup(rules.write_text, rules.read_text())
+        rules.write_text("local all gateway scram-sha-256\n" + rules.read_text())
+        db.execute("SELECT pg_reload_conf()")
+        disconnect()
+        path = f"/tasks/{call('/tasks', LATER)['id']}"
+        db.execute("ALTER ROLE gateway PASSWORD 'changed'")
+        self.addCleanup(db.execute, "ALTER ROLE gateway PASSWORD 'unchecked'")
+        processes.wait(lambda: call(path) and "authentication failed" in self.log(), "the refusal")
+        call(path + "/cancel", {})
+        self.assertNotIn("is replaced", self.log())
+
+    def test_one_connection_is_enough(self):
+        self.limit(1)
         disconnect()
         path = f"/tasks/{call('/tasks', LATER)['id']}"
         wait = send(path + "?wait=100")
