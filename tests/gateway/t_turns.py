@@ -176,7 +176,7 @@ class Turns(Case):
         set_gate(True)
         reads = [send("/tasks")]
         await_gate()
-        reads += [send("/estimate", LATER | {"input": {"text": "x" * 1100000}}) for _ in range(5)]
+        reads += [send("/estimate", LATER | {"customer": "x" * 1100000}) for _ in range(8)]
         call("/tasks", LATER)
         set_gate(False)
         self.assertEqual({receive(read).status for read in reads}, {200})
@@ -192,17 +192,29 @@ class Turns(Case):
 
 
 class Connections(Case):
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(self.reconnect)
+
+    def reconnect(self):
+        """Leaves the gateway with its first connection, and a working one for reads."""
+        disconnect()
+        # Quick reads alone would not make it notice that the first one is gone.
+        call("/tasks", LATER)
+        query = "SELECT query FROM pg_stat_activity WHERE usename = 'gateway' ORDER BY backend_start OFFSET 1"
+        processes.wait(lambda: call("/tasks?limit=1") and "api_call" in str(db.rows(query)), "a connection for reads")
+
     def limit(self, number):
         db.execute(f"ALTER ROLE gateway CONNECTION LIMIT {number}")
         self.addCleanup(db.execute, "ALTER ROLE gateway CONNECTION LIMIT -1")
 
     def begin_wait(self):
-        """Returns its task's path and its connection, once the gateway has one more for reads."""
-        disconnect()
+        """Returns its task's path and its connection."""
+        self.reconnect()
         path = f"/tasks/{call('/tasks', LATER)['id']}"
         polls = count("wait_polls")
         wait = send(path + "?wait=300")
-        processes.wait(lambda: count("wait_polls") > polls and connections() == 2, "the wait to begin")
+        processes.wait(lambda: count("wait_polls") > polls, "the wait to begin")
         return path, wait
 
     def test_reads_give_the_last_connection_to_orders(self):
