@@ -207,6 +207,9 @@ call_sync_resends(struct gateway *g)
 		    "$2)", 2, (const char *[]){ g->number, buf_text(&ids) },
 		    NULL, on_resends, g);
 	TAILQ_FOREACH(c, &g->calls, entry) {
+		/* Each call of a run needs a statement, so some may wait. */
+		if (wants_resend(c) && pipeline_is_full(g->pipeline))
+			continue;
 		if (wants_resend(c))
 			run_rebuy(c);
 		if (c->state == CALL_RESEND)

@@ -6,9 +6,10 @@ import re
 import shlex
 import shutil
 import textwrap
+import threading
 import unittest
 
-from harness import run_rig
+from harness import processes, run_rig
 from harness.testcase import TestCase
 
 KEYS = ["OPENAI_API_KEY"]
@@ -17,8 +18,25 @@ UNDECIDED = "retries after a server error will fail; `payonce rebuy`"
 tags = (f"tag{n}" for n in itertools.count(1))
 
 
+class HeldErrors(list):
+    """The vendor closes these connections once the test has set `release`."""
+
+    def __init__(self, count):
+        super().__init__([(0, "")] * count)
+        self.arrivals, self.release = [], threading.Event()
+
+    def pop(self, index):
+        self.arrivals.append(index)
+        self.release.wait()
+        return super().pop(index)
+
+
 def rebuy(*words, status=0):
     return run_rig.finish(site.payonce("rebuy", *words), status)[0]
+
+
+def count_parked():
+    return len(site.payonce("parked", "--json").communicate()[0].splitlines())
 
 
 class Decision(TestCase):
@@ -138,6 +156,29 @@ class Decision(TestCase):
         for text in "", "yes\n", "yes\nann\n1 }\n2\n", "yes\n'\n1\n2\n":
             (site.top / "payonce/rebuy").write_text(text)
             self.assertIn("Nothing is decided", rebuy())
+
+
+class Outage(TestCase):
+    """It leaves the kind held, and runs last because of its name."""
+
+    def test_more_calls_park_at_once_than_a_transaction_holds(self):
+        count, tag = 150, next(tags)
+        errors = site.vendor.errors[tag] = HeldErrors(count)
+        self.addCleanup(errors.release.set)
+        callers = f'for n in $(seq {count}); do /usr/bin/python3 -S caller.py "{tag} $n retries=3" & done; wait'
+        process = site.payonce("run", tag, "--real-money", "--settings", quick, "--", "sh", "-c", callers, keys=KEYS)
+        processes.wait(lambda: len(errors.arrivals) == count, "all requests")
+        parked = count_parked()
+        instance = processes.family({site.keeper().session})
+        gateway = processes.freeze([p for p in instance if "payonce-gateway" in p.title])
+        self.addCleanup(processes.thaw, gateway)
+        self.assertTrue(gateway)
+        errors.release.set()
+        processes.wait(lambda: count_parked() == parked + count, "the tasks to park")
+        processes.thaw(gateway)
+        out, _ = run_rig.finish(process)
+        self.assertEqual((out.count("424"), len(site.vendor.charges[tag])), (count, count))
+        self.assertNotIn("too large", (site.state / "log/payonced.log").read_text())
 
 
 if __name__ == "__main__":
