@@ -295,6 +295,9 @@ class Webhooks(Case):
         host.payonce("reload")
         slots = "SELECT kinds->>'webhook-usual' || ' ' || (kinds->>'webhook-wide') FROM payonce.host"
         self.assertEqual(processes.wait(lambda: db.execute(slots)), "4 6")
+        # The host stores its subscriptions after its slots.
+        subscribed = "SELECT FROM payonce.kind WHERE 'task.canceled' = ANY (events)"
+        processes.wait(lambda: len(db.rows(subscribed)) == len(endpoints), "the subscriptions")
         db.execute("SELECT payonce.cancel(payonce.enqueue('chat', '{}')) FROM generate_series(1, 8)")
         processes.wait(lambda: [len(endpoint.seen) for endpoint in endpoints.values()] == [4, 6], "the deliveries")
         self.assertRegex(host.payonce("status")[1], r"in use \(6\); raise its\s+`concurrency`")

@@ -194,6 +194,12 @@ START_TEST(test_no_cancel_at_provider)
 	task = rig_enqueue(rig, "image", "{\"mock\": {" LONG "}}");
 	rig_wait_status(rig, task, "SUBMITTED", 10000);
 	out = suite_cli("cancel", rig_printf("%lld", (long long)task));
+	/* The command waits for five seconds, and then refers to `show`. */
+	if (strstr(out, "not yet processed") != NULL) {
+		rig_wait_sql(rig, 60000, "SELECT count(*) > 0 FROM "
+		    "payonce.task_event WHERE detail LIKE 'cannot be %%'");
+		out = suite_cli("show", rig_printf("%lld", (long long)task));
+	}
 	ck_assert_msg(strstr(out, "cannot be canceled at fal") != NULL, "%s",
 	    out);
 	rig_finish(rig);
