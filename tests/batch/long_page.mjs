@@ -17,7 +17,9 @@ try {
 	await page.ask(`document.getElementById("search").focus()`);
 	await page.type(text);
 	await page.click(".mark", false);
-	await page.revisit(pathToFileURL(path).href);
+	await page.ask("choicesLoaded");
+	await page.visit(pathToFileURL(path).href);
+	await page.ask("choicesLoaded");
 	const seen = { command: await page.ask(`document.getElementById("command").value`),
 	    open: await filter("open"), several: await filter("several") };
 	await page.send("Emulation.setScriptExecutionDisabled", { value: true });

@@ -15,10 +15,24 @@ const back = () => page.ask(`new Promise((yes) => {
 	history.back();
 })`);
 
+async function load() {
+	await page.visit(pathToFileURL(path).href);
+	await page.ask("choicesLoaded");
+}
+
+// Chromium drops a page's localStorage by chance if it is used before the browser process
+// has responded to the page. Here it always does.
+const STRICT_STORAGE = `{
+	const storage = Object.getOwnPropertyDescriptor(window, "localStorage"), query = LockManager.prototype.query;
+	let responded = false;
+	LockManager.prototype.query = () => query.call(navigator.locks).finally(() => { responded = true; });
+	Object.defineProperty(window, "localStorage", { get: () => responded ? storage.get.call(window) : null });
+}`;
+
 // A load that finds no choices must not erase them for the next one.
 async function loadWithoutStoredChoices() {
 	const { identifier } = await page.send("Page.addScriptToEvaluateOnNewDocument", { source: "Storage.prototype.getItem = () => null" });
-	await page.visit(pathToFileURL(path).href);
+	await load();
 	assert.equal(await command(), "");
 	await page.send("Page.removeScriptToEvaluateOnNewDocument", { identifier });
 }
@@ -34,9 +48,10 @@ async function lookAtBothWidths(view) {
 }
 
 try {
+	await page.send("Page.addScriptToEvaluateOnNewDocument", { source: STRICT_STORAGE });
 	await page.send("Network.emulateNetworkConditions", { offline: true, latency: 0, downloadThroughput: -1, uploadThroughput: -1 });
 	await page.look(1440, 900, "light");
-	await page.visit(pathToFileURL(path).href);
+	await load();
 	const names = await shown();
 	assert.equal(await page.ask("document.scripts.length"), 1);
 	const remembered = await command();
@@ -62,7 +77,7 @@ try {
 	}
 	const composed = await command();
 	await loadWithoutStoredChoices();
-	await page.revisit(pathToFileURL(path).href);
+	await load();
 	assert.equal(await command(), composed);
 	await lookAtBothWidths("grid");
 	if (choices.length > 0) {

@@ -3,7 +3,6 @@
 // One page, which must be calm: errors that it logs, and what its
 // Content-Security-Policy refused, are kept in `complaints`.
 import { spawn } from "node:child_process";
-import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 
 export async function open(program, folder) {
@@ -77,18 +76,6 @@ export async function open(program, folder) {
 			const loaded = event("Page.loadEventFired");
 			await send("Page.navigate", { url });
 			await loaded;
-		},
-		// Under load, about one load in a hundred of a file: URL gets an
-		// empty localStorage.  A new value identifies such a load.
-		async revisit(url) {
-			const canary = randomUUID();
-			await ask(`localStorage.setItem("canary", "${canary}")`);
-			for (let loads = 0; loads < 3; loads++) {
-				await this.visit(url);
-				if (await ask("localStorage.canary") === canary)
-					return;
-			}
-			throw new Error("localStorage was empty after three loads");
 		},
 		// As a mouse does it: in the middle of what is visible there.
 		async click(selector, leads = true) {

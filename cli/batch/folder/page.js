@@ -121,8 +121,9 @@ function choose(input) {
 	}
 }
 
-function saveChoices() {
+async function saveChoices() {
 	compose();
+	await choicesLoaded;
 	try {
 		localStorage.setItem(storageKey,
 		    JSON.stringify({ version, takes: [...choices].map(([row, input]) => [row.id, input.value]) }));
@@ -133,7 +134,11 @@ function saveChoices() {
 
 // A newer page may have other rows or takes under the same numbers. Nothing is saved
 // here, since a load that finds no choices would then erase them.
-function loadChoices() {
+async function loadChoices() {
+	// If a file: page uses localStorage before Chromium's browser process has committed the
+	// navigation, its storage stays empty and is never saved. A response from that process
+	// proves the commit.
+	await navigator.locks?.query().catch(() => {});
 	try {
 		const saved = JSON.parse(localStorage.getItem(storageKey) ?? "{}");
 		const takes = new Map(saved.version === version ? saved.takes : []);
@@ -143,6 +148,8 @@ function loadChoices() {
 		// The page then begins without choices.
 	}
 	compose();
+	if (byId("filter").value === "chosen")
+		filter();
 }
 
 /** @param {HTMLElement} row */
@@ -355,6 +362,6 @@ byId("search").addEventListener("input", filter);
 byId("filter").addEventListener("change", filter);
 byId("tools").hidden = false;
 document.body.classList.add("scripted");
-loadChoices();
+const choicesLoaded = loadChoices();
 filter();
 route();
