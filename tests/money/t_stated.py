@@ -28,6 +28,13 @@ GUESSED = {
     "pixverse/pixverse-v5.6": '"generate_audio_switch": true',
     "wan-video/wan2.6-i2v-flash": '"audio_enabled": false',
 }
+# Nor for these at Replicate, whose choices no condition of the list names.
+UNLISTED = [
+    ("bytedance/seedance-1.5-pro", {"resolution": "480p"}),
+    ("bytedance/seedance-1.5-pro", {"resolution": "1080p"}),
+    ("minimax/hailuo-02", {"resolution": "512p", "duration": 10}),
+    ("minimax/hailuo-02-fast", {"duration": 10}),
+]
 # The vendor refuses a request without these.
 REQUIRED = {"minimax": {"resolution": "768P"}}
 # What the programs of release 0.12 store with a model's corrections: by the list, and with cost.price = 0.5.
@@ -173,6 +180,11 @@ class Bills(TestCase):
         self.assertEqual({model for _, model, _ in unbilled}, GUESSED.keys())
         for _, model, request in unbilled:
             self.assertIn(GUESSED[model], json.dumps(request), model)
+
+    def test_an_unlisted_choice_is_a_guess(self):
+        found = marks([("replicate", model, request) for model, request in UNLISTED])
+        for case, mark in zip(UNLISTED, found, strict=True):
+            self.assertIn("no bill", mark["caveat"], case)
 
     def test_a_prompt_may_set_the_duration_at_byteplus(self):
         models = re.findall(r"(?m)^model (\S*seedance\S*)", blocks_by_vendor()["byteplus"])
