@@ -149,6 +149,8 @@ static int	read_number(struct jtext o, const char *name, int64_t min,
 static void	follow(struct receipt_trail *trail, enum event event,
 		    const struct receipt_facts *f,
 		    const struct receipt_facts *here);
+static bool	is_same_history(const struct receipt_facts *a,
+		    const struct receipt_facts *b);
 static bool	is_same(const char *a, const char *b);
 
 int
@@ -1032,10 +1034,23 @@ follow(struct receipt_trail *trail, enum event event,
 	if (trail->is_marked)
 		trail->has_unknown = true;
 	trail->is_marked = false;
-	if (here != NULL && (f->timeline != here->timeline ||
-	    !is_same(f->system_id, here->system_id) ||
-	    !is_same(f->incarnation, here->incarnation)))
+	if (here != NULL && !is_same_history(f, here))
 		trail->has_foreign = true;
+}
+
+/*
+ * The incarnation decides, as in the supervisor's replay: a lossless failover
+ * keeps it, although the timeline changes.  Early receipts have none.
+ */
+static bool
+is_same_history(const struct receipt_facts *a, const struct receipt_facts *b)
+{
+	if (!is_same(a->incarnation, b->incarnation))
+		return false;
+	if (!is_same(a->incarnation, ""))
+		return true;
+	return a->timeline == b->timeline &&
+	    is_same(a->system_id, b->system_id);
 }
 
 static bool

@@ -270,6 +270,37 @@ START_TEST(test_tries)
 }
 END_TEST
 
+/* A worker wrote an intent and died, and then the timeline changed. */
+static const struct {
+	const char	*incarnation;
+	bool		 is_marked;
+	int		 open_rc;
+} promotions[] = {
+	{ "first", false, 0 },		/* with lossless_failover */
+	{ "first", true, PO_EEXIST },
+	{ "second", false, PO_EEXIST },
+};
+
+START_TEST(test_intent_before_a_promotion)
+{
+	struct receipt_facts intent = tool_intent(5, 1);
+	struct receipt *r = NULL;
+	char incarnation[16] = "first";
+
+	intent.incarnation = incarnation;
+	ck_assert_int_eq(receipt_open(tool_dir, &intent, NULL, &r), 0);
+	if (promotions[_i].is_marked)
+		receipt_note_marked(r);
+	receipt_close(&r, false);
+	(void)snprintf(incarnation, sizeof(incarnation), "%s",
+	    promotions[_i].incarnation);
+	intent.timeline = 2;
+	ck_assert_int_eq(receipt_open(tool_dir, &intent, NULL, &r),
+	    promotions[_i].open_rc);
+	receipt_close(&r, false);
+}
+END_TEST
+
 /* A process may die at each byte of a write; no prefix is misread. */
 START_TEST(test_every_torn_line)
 {
@@ -533,6 +564,8 @@ main(void)
 	tcase_add_test(tc, test_died_between);
 	tcase_add_loop_test(tc, test_tries, 0,
 	    (int)(sizeof(tries) / sizeof(tries[0])));
+	tcase_add_loop_test(tc, test_intent_before_a_promotion, 0,
+	    (int)(sizeof(promotions) / sizeof(promotions[0])));
 	tcase_set_timeout(tc, 180);	/* each line is fsynced */
 	tcase_add_test(tc, test_every_torn_line);
 	tcase_add_test(tc, test_foreign_places);
