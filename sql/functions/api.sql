@@ -450,6 +450,7 @@ DECLARE
 	v_input	json;
 	v_key	text;
 	v_text	text;
+	v_table	text;
 BEGIN
 	v_body := p_body::json;
 	IF p_operation = 'createTask' THEN
@@ -515,11 +516,18 @@ BEGIN
 		    THEN payonce.api_job_json(c, p_id)
 		    ELSE payonce.api_task_json(c, p_id, true) END;
 	END IF;
+	IF p_operation = 'createTask' AND body->>'id' IS NULL THEN
+		RAISE 'task % was purged at this moment', p_id USING ERRCODE = 'serialization_failure';
+	END IF;
 	-- The transaction may go on with another client's call.
 	PERFORM set_config('payonce.api_client', '', true);
 EXCEPTION WHEN OTHERS THEN
-	GET STACKED DIAGNOSTICS v_text = PG_EXCEPTION_HINT;
+	GET STACKED DIAGNOSTICS v_text = PG_EXCEPTION_HINT, v_table = TABLE_NAME;
 	state := CASE SQLSTATE WHEN '55000' THEN 'PO409' ELSE SQLSTATE END;
+	-- A purge has deleted the task that the key had found, so the gateway must try again.
+	IF state = '23503' AND v_table = 'api_task' THEN
+		state := '40001';
+	END IF;
 	message := concat_ws('; ', regexp_replace(SQLERRM, '^payonce: ', ''),
 	    nullif(v_text, ''));
 END $$;

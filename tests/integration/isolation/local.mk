@@ -4,6 +4,7 @@ EXTRA_DIST += \
 	tests/integration/isolation/block-during-poll.spec \
 	tests/integration/isolation/lost-refusal.spec \
 	tests/integration/isolation/reload-during-reconnect.spec \
+	tests/integration/isolation/repeat-during-purge.spec \
 	tests/integration/isolation/retry-during-cancel.spec \
 	tests/integration/isolation/retry-during-refusal.spec \
 	tests/integration/isolation/retry-during-restore.spec \

@@ -155,3 +155,21 @@ $$;
 CREATE PROCEDURE test.configure(p_total int) LANGUAGE sql AS $$
 	SELECT payonce.configure('other', format('{"kinds": {"clip": {"total": %s}}}', p_total)::jsonb)
 $$;
+
+-- One try of POST /tasks under a key, unless it has a reply.
+CREATE PROCEDURE test.order_task() LANGUAGE plpgsql AS $$
+DECLARE
+	r	record;
+BEGIN
+	IF EXISTS (TABLE test.reply) THEN
+		RETURN;
+	END IF;
+	SELECT * INTO r FROM payonce.api_call('createTask', 'ann', NULL, 'ann', NULL, '',
+	    NULL, NULL, '{"kind": "chat", "input": {}}', 'key', 'token', '{}');
+	IF r.state IS NULL THEN
+		PERFORM test.expect(r.body->>'kind', 'chat');
+		INSERT INTO test.reply VALUES ('ordered', (r.body->>'id')::bigint);
+	ELSIF r.state <> '40001' THEN
+		RAISE '%', r.message;
+	END IF;
+END $$;
