@@ -39,6 +39,7 @@ class Customer:
         self.link = None if number % 2 else LINKS[number // 2 % len(LINKS)]
         self.leaves = number % 4 < 2
         self.upload: str | None = None
+        self.has_left = False
 
 
 customers: dict[str, Customer] = {}
@@ -86,6 +87,21 @@ def place(call: Call, order: Order, customer: Customer) -> Any:
         raise
 
 
+def erase(call: Call, customer: Customer) -> None:
+    customer.has_left = True
+    clients.send(call, "DELETE", f"/customers/{customer.name}")
+
+
+def await_picture(call: Call, task: int, customer: Customer) -> Any:
+    """A failover can lose an erasure whose files are gone already.  The runbook says to repeat it."""
+    try:
+        return clients.await_task(call, task)
+    except Answer as answer:
+        if customer.has_left and "files_elsewhere" in (answer.detail or ""):
+            erase(call, customer)
+        raise
+
+
 def by_application(call: Call, order: Order) -> Any:
     """A job that has vanished is an error, after which the order is repeated."""
     if order.tags[0] not in customers:
@@ -104,12 +120,12 @@ def by_application(call: Call, order: Order) -> Any:
             call.site.history.add("vanished", tag=order.tags[0])
             answer.state = "error"
         raise
-    drawn = clients.await_task(call, tasks["draw"])
+    drawn = await_picture(call, tasks["draw"], customer)
     if drawn.state not in ("result", "purged"):
         return drawn
     answers = dict(zip(order.tags, (drawn, clients.await_task(call, tasks["tell"])), strict=True))
     if customer.leaves and all(answer.state == "result" for answer in answers.values()):
         for tag in order.tags:
             call.site.history.add("erasing", tag=tag)
-        clients.send(call, "DELETE", f"/customers/{customer.name}")
+        erase(call, customer)
     return answers
