@@ -294,15 +294,36 @@ stated_value(struct jtext object, const char *path)
 	return v;
 }
 
-/* Among the choices, "*" is any value and "-" is none. */
+static bool
+has_substring(struct jtext v, const char *text, size_t len)
+{
+	for (size_t i = 0; i + len <= v.len; i++)
+		if (strncasecmp(v.at + i, text, len) == 0)
+			return true;
+	return false;
+}
+
+/* "-" is no value, "*" is any, and "~TEXT" is one that contains TEXT. */
+static bool
+fits_choice(struct jtext v, struct slice choice)
+{
+	if (v.len == 0)
+		return slice_is(choice, "-");
+	if (slice_is(choice, "*"))
+		return true;
+	if (choice.len == v.len && strncasecmp(choice.at, v.at, v.len) == 0)
+		return true;
+	return choice.len > 1 && choice.at[0] == '~' &&
+	    has_substring(v, choice.at + 1, choice.len - 1);
+}
+
 static bool
 is_chosen(struct jtext v, struct slice choices)
 {
 	struct slice	 choice;
 
 	while ((choice = slice_until(&choices, ',')).len > 0)
-		if (slice_is(choice, v.len > 0 ? "*" : "-") || (choice.len ==
-		    v.len && strncasecmp(choice.at, v.at, v.len) == 0))
+		if (fits_choice(v, choice))
 			return true;
 	return false;
 }

@@ -194,6 +194,26 @@ class Bills(TestCase):
             found = marks([("ark", model, request) for model in models])
             self.assertEqual(["caveat" in mark for mark in found], [is_guess] * len(models))
 
+    def test_a_prompt_may_set_the_resolution_at_byteplus(self):
+        def bound(model, prompt, **members):
+            request = {"content": [{"type": "text", "text": prompt}], "duration": 5} | members
+            return marks([("ark", model, request)])[0]["bound"]
+
+        for model in "seedance-1-5-pro-251215", "dreamina-seedance-2-0-260128", SEEDANCE:
+            usual = bound(model, "a fox", resolution="720p")
+            large = bound(model, "a fox", resolution="1080p")
+            self.assertGreater(float(large), 2 * float(usual))
+            for prompt in "a fox --rs 1080p", "a fox --resolution 1080P --wm false":
+                self.assertEqual(bound(model, prompt), large, (model, prompt))
+            for prompt in "a fox", "a fox in 4K or 1080p", "a fox --rs 720p":
+                self.assertEqual(bound(model, prompt), usual, (model, prompt))
+        self.assertEqual(bound(SEEDANCE, "a fox --rs 4k"), bound(SEEDANCE, "a fox", resolution="4k"))
+
+    def test_a_condition_on_a_substring(self):
+        rates = "rates = 'model m\n about=1\n /a=~fox,~ about=2'"
+        cases = [(2, "fox"), (2, "a FOX"), (2, "foxes"), (2, "~"), (1, "fo"), (1, "f ox"), (1, ""), (1, None)]
+        self.assertEqual(prices(rates, [("m", {"a": a}) for _, a in cases]), [amount for amount, _ in cases])
+
     def test_unchanged_prices_keep_their_corrections(self):
         for provider, model, listed, own in TARIFFS:
             self.assertEqual(marks([(provider, model, {})])[0]["tariff"], listed, model)

@@ -264,15 +264,16 @@ BEGIN
 	rules := coalesce(rules, '{}');
 END $$;
 
--- The choices of a condition that this input satisfies, as in provider/price/pricelist.c: its
--- values at the pointer and "*", or else "-".
-CREATE OR REPLACE FUNCTION payonce.condition_values(p_input jsonb, p_pointer text)
-RETURNS text[] LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
+-- Whether the input's value at the pointer fits one of the choices, as in
+-- provider/price/pricelist.c.
+CREATE OR REPLACE FUNCTION payonce.condition_holds(p_input jsonb, p_pointer text, p_choices text)
+RETURNS boolean LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
 	v_path		text[] := string_to_array(substr(p_pointer, 2), '/');
 	v_star		int := array_position(v_path[:cardinality(v_path) - 1], '*', 2);
+	v_choices	text[] := string_to_array(lower(p_choices), ',');
 	v_values	text[] := ARRAY[]::text[];
 BEGIN
 	IF v_star IS NULL THEN
@@ -283,9 +284,16 @@ BEGIN
 	END IF;
 	v_values := array_remove(array_remove(array_remove(v_values, NULL), ''), '[]');
 	IF cardinality(v_values) = 0 THEN
-		RETURN ARRAY['-'];
+		RETURN '-' = ANY (v_choices);
 	END IF;
-	RETURN array_append(v_values, '*');
+	IF v_choices && array_append(v_values, '*') THEN
+		RETURN true;
+	END IF;
+	IF strpos(p_choices, '~') = 0 THEN
+		RETURN false;
+	END IF;
+	RETURN EXISTS (SELECT FROM unnest(v_choices) c, unnest(v_values) v
+	    WHERE c LIKE '~_%' AND strpos(v, substr(c, 2)) > 0);
 END $$;
 
 -- What these lines give for an input, in USD.  is_firm: the request determines the amount.
@@ -305,8 +313,7 @@ BEGIN
 			v_key := split_part(v_word, '=', 1);
 			v_value := substr(v_word, length(v_key) + 2);
 			IF v_key LIKE '/%' THEN
-				EXIT WHEN NOT string_to_array(lower(v_value), ',')
-				    && payonce.condition_values(p_input, v_key);
+				EXIT WHEN NOT payonce.condition_holds(p_input, v_key, v_value);
 			ELSIF v_key IN ('cost', 'bound', 'about') THEN
 				cost := payonce.formula(v_value, p_input);
 			ELSIF v_key = 'tokens' AND v_value LIKE '%,%' THEN
