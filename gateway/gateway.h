@@ -262,6 +262,7 @@ char	 confirm_callback(const struct provider *, const char *key,
 #define RELAY_FDS	3
 #define RELAY_KEPT	(1 << 20)	/* of a download; the rest streams */
 #define MONITOR_RELOAD	"reload"	/* an order without descriptors */
+#define MONITOR_SERVING	"serving"	/* another: the server has started */
 
 /* The request's file has the rest of a large body, and then the envelope. */
 struct relay_order {

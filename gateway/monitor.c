@@ -170,6 +170,16 @@ start_server(struct monitor *m)
 }
 
 static void
+handle_message(const struct monitor *m, const char *message)
+{
+	if (strcmp(message, MONITOR_RELOAD) == 0)
+		(void)raise(SIGHUP);
+	/* `payonce ready` fails until payonced has this byte. */
+	if (strcmp(message, MONITOR_SERVING) == 0 && m->channel != -1)
+		(void)send(m->channel, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static void
 start_relay(struct monitor *m)
 {
 	const struct conf_provider	*p;
@@ -177,8 +187,7 @@ start_relay(struct monitor *m)
 	size_t				 i;
 
 	if (!relay_receive(m->orders[0], &order)) {
-		if (strcmp(order.provider, MONITOR_RELOAD) == 0)
-			(void)raise(SIGHUP);
+		handle_message(m, order.provider);
 		return;
 	}
 	p = conf_find_provider(m->conf, order.provider);

@@ -32,6 +32,7 @@
 #define CONTROL_ANSWER_MAX	((size_t)1 << 20)
 #define CONTROL_PATIENCE_MS	5000
 #define CONTROL_REST_MS		1000	/* without a descriptor */
+#define CONTROL_RECHECK_MS	10	/* while a service starts */
 
 enum control_client_state {
 	CLIENT_READING,		/* until its line is here, or a few seconds */
@@ -312,7 +313,20 @@ control_answer(struct control_client *cl, const char *text, size_t len)
 		control_client_free(cl);
 }
 
-/* NULL if it is ready. */
+/* NULL if the services accept requests. */
+static const char *
+control_why_starting(const struct super *super, char *text, size_t size)
+{
+	const char *service = services_starting(super);
+
+	if (service == NULL)
+		return NULL;
+	(void)snprintf(text, size, CONTROL_UNREADY "the %s is starting",
+	    service);
+	return text;
+}
+
+/* NULL if it is ready once its services have started. */
 static const char *
 control_why_unready(struct super *super, char *text, size_t size)
 {
@@ -347,6 +361,12 @@ control_do(struct control_client *cl)
 	char text[512];
 	int err = 0;
 
+	/* A script may ask as soon as payonced itself has started. */
+	if (cl->verb == CONTROL_READY && services_are_imminent(super) &&
+	    control_why_unready(super, text, sizeof(text)) == NULL) {
+		wake_within(super, CONTROL_RECHECK_MS);
+		return;
+	}
 	buf_init(&told, CONTROL_ANSWER_MAX);
 	buf_init(&b, 2 * CONTROL_ANSWER_MAX);
 	cl->state = CLIENT_ANSWERED;
@@ -377,6 +397,8 @@ control_do(struct control_client *cl)
 		break;
 	case CONTROL_READY:
 		why = control_why_unready(super, text, sizeof(text));
+		if (why == NULL)
+			why = control_why_starting(super, text, sizeof(text));
 		if (why == NULL)
 			err = buf_puts(&told, "ready\n");
 		if (!super->is_foreground && access("/dev/log", F_OK) != 0)

@@ -5,6 +5,8 @@
  * They are no workers: they have no task and no provider's key, and
  * their end costs nothing.  They end by themselves when we do.
  */
+#include <sys/ioctl.h>
+
 #include <limits.h>
 #include <signal.h>
 #include <string.h>
@@ -21,6 +23,7 @@
 #include "supervisor/supervisor.h"
 
 #define SERVICE_AGAIN_MS	5000
+#define SERVICE_START_MS	3000
 
 static const char *const names[SERVICE_MAX] = {
 	[SERVICE_CONSOLE] = "console", [SERVICE_GATEWAY] = "gateway"
@@ -104,6 +107,7 @@ services_run(struct super *super)
 		    mono_is_before(mono_now(), s->start_at))
 			continue;
 		s->start_at = mono_add_ms(mono_now(), SERVICE_AGAIN_MS);
+		s->serving_by = mono_add_ms(mono_now(), SERVICE_START_MS);
 		if ((program = locate_command()) != NULL)
 			s->pid = i == SERVICE_CONSOLE ?
 			    start_console(super, program) :
@@ -169,4 +173,45 @@ services_missing(const struct super *super)
 		    listen_of(super->conf, i) != NULL)
 			return names[i];
 	return NULL;
+}
+
+static bool
+has_input(int channel)
+{
+	int bytes = 0;
+
+	return ioctl(channel, FIONREAD, &bytes) == 0 && bytes > 0;
+}
+
+/*
+ * Each service writes to its channel once it listens and has a database
+ * connection.  A console that inherits its socket has no channel.
+ */
+static bool
+is_starting(const struct super *super, enum service_index i)
+{
+	const int channel = i == SERVICE_CONSOLE ?
+	    super->console_socket.channel : super->gateway_channel;
+
+	return super->services[i].pid > 0 && channel != -1 &&
+	    !has_input(channel);
+}
+
+const char *
+services_starting(const struct super *super)
+{
+	for (int i = 0; i < SERVICE_MAX; i++)
+		if (is_starting(super, i))
+			return names[i];
+	return NULL;
+}
+
+bool
+services_are_imminent(const struct super *super)
+{
+	for (int i = 0; i < SERVICE_MAX; i++)
+		if (is_starting(super, i) &&
+		    mono_is_before(mono_now(), super->services[i].serving_by))
+			return true;
+	return false;
 }

@@ -122,6 +122,7 @@ struct super {
 	struct service {			/* services.c */
 		pid_t		 pid;		/* 0: does not run */
 		struct mono	 start_at;	/* not before */
+		struct mono	 serving_by;	/* if its start goes well */
 		struct mono	 end_at;	/* set once it is stopping */
 	}			 services[SERVICE_MAX];
 	struct console_socket {			/* services.c */
@@ -193,6 +194,10 @@ void	 services_run(struct super *);
 bool	 services_have_ended(struct super *, pid_t, int status);
 /* The name of a configured service that is not running, or NULL. */
 const char *services_missing(const struct super *);
+/* The name of one that runs, but does not accept requests yet, or NULL. */
+const char *services_starting(const struct super *);
+/* Whether such a service was started only a moment ago. */
+bool	 services_are_imminent(const struct super *);
 /* Replaces them, now that the configuration is no longer this one. */
 void	 services_reload(struct super *, const struct conf *old);
 void	 services_close_socket(struct super *);

@@ -38,6 +38,8 @@ CI_TESTS += tests/integration/life/t_operation.py
 EXTRA_DIST += tests/integration/life/t_operation.py
 CI_TESTS += tests/integration/life/t_waits.py
 EXTRA_DIST += tests/integration/life/t_waits.py
+CI_TESTS += tests/integration/life/t_ready.py
+EXTRA_DIST += tests/integration/life/t_ready.py
 CI_TESTS += tests/integration/life/t_accepted_configuration.py
 EXTRA_DIST += tests/integration/life/t_accepted_configuration.py
 
