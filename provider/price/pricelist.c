@@ -294,11 +294,26 @@ stated_value(struct jtext object, const char *path)
 	return v;
 }
 
+/* A condition cannot contain a space, so those in the value are skipped. */
+static bool
+has_text_at(struct jtext v, size_t at, const char *text, size_t len)
+{
+	size_t	 matched = 0;
+
+	for (size_t i = at; i < v.len && matched < len; i++) {
+		if (strncasecmp(v.at + i, text + matched, 1) == 0)
+			matched++;
+		else if (v.at[i] != ' ' || matched == 0)
+			return false;
+	}
+	return matched == len;
+}
+
 static bool
 has_substring(struct jtext v, const char *text, size_t len)
 {
 	for (size_t i = 0; i + len <= v.len; i++)
-		if (strncasecmp(v.at + i, text, len) == 0)
+		if (has_text_at(v, i, text, len))
 			return true;
 	return false;
 }

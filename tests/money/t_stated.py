@@ -203,15 +203,25 @@ class Bills(TestCase):
             usual = bound(model, "a fox", resolution="720p")
             large = bound(model, "a fox", resolution="1080p")
             self.assertGreater(float(large), 2 * float(usual))
-            for prompt in "a fox --rs 1080p", "a fox --resolution 1080P --wm false":
+            for prompt in "a fox --rs 1080p", "a fox --resolution 1080P --wm false", "4K or 720p fox --rs  1080p":
                 self.assertEqual(bound(model, prompt), large, (model, prompt))
-            for prompt in "a fox", "a fox in 4K or 1080p", "a fox --rs 720p":
+            for prompt in "a fox", "a fox in 4K or 1080p", "a fox --rs 720p", "4K or 1080p fox --rs 720p":
                 self.assertEqual(bound(model, prompt), usual, (model, prompt))
         self.assertEqual(bound(SEEDANCE, "a fox --rs 4k"), bound(SEEDANCE, "a fox", resolution="4k"))
 
+    def test_a_resolution_in_the_prompt_is_booked_like_one_in_the_body(self):
+        for model in "dreamina-seedance-2-0-260128", SEEDANCE:
+            for source in [], SOURCE["content"]:
+                for resolution in "720p", "1080p", "4k":
+                    prompt = {"type": "text", "text": f"4K or 1080p fox --rs {resolution}"}
+                    flagged = booked("ark", model, {"content": [prompt, *source]}, ark(1_000_000))
+                    stated = booked("ark", model, {"content": source, "resolution": resolution}, ark(1_000_000))
+                    self.assertEqual(flagged, stated, (model, source, resolution))
+
     def test_a_condition_on_a_substring(self):
         rates = "rates = 'model m\n about=1\n /a=~fox,~ about=2'"
-        cases = [(2, "fox"), (2, "a FOX"), (2, "foxes"), (2, "~"), (1, "fo"), (1, "f ox"), (1, ""), (1, None)]
+        cases = [(2, "fox"), (2, "a FOX"), (2, "foxes"), (2, "~"), (2, " f  ox"), (2, "fo fox")]
+        cases += [(1, "fo"), (1, "fo "), (1, "f-ox"), (1, ""), (1, None)]
         self.assertEqual(prices(rates, [("m", {"a": a}) for _, a in cases]), [amount for amount, _ in cases])
 
     def test_unchanged_prices_keep_their_corrections(self):

@@ -293,7 +293,7 @@ BEGIN
 		RETURN false;
 	END IF;
 	RETURN EXISTS (SELECT FROM unnest(v_choices) c, unnest(v_values) v
-	    WHERE c LIKE '~_%' AND strpos(v, substr(c, 2)) > 0);
+	    WHERE c LIKE '~_%' AND strpos(replace(v, ' ', ''), substr(c, 2)) > 0);
 END $$;
 
 -- What these lines give for an input, in USD.  is_firm: the request determines the amount.

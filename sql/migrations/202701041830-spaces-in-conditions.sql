@@ -1,0 +1,1 @@
+-- condition_holds() ignores spaces when it looks for a substring.
