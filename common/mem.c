@@ -16,8 +16,24 @@
 
 static unsigned long	mem_countdown;		/* 0: off */
 static unsigned long	mem_asked;
+static bool		mem_exits;
 
 static bool	mem_is_refused(size_t count, size_t len);
+
+static void *
+mem_check(void *p)
+{
+	if (p != NULL || !mem_exits)
+		return p;
+	(void)fputs("payonce: out of memory\n", stderr);
+	_Exit(EXIT_FAILURE);
+}
+
+void
+mem_exit_on_failure(void)
+{
+	mem_exits = true;
+}
 
 void *
 mem_alloc(size_t len)
@@ -29,17 +45,18 @@ void *
 mem_array(size_t count, size_t len)
 {
 	if (mem_is_refused(count, len))
-		return NULL;
+		return mem_check(NULL);
 	/* calloc(0) may be NULL, which our callers would take for failure. */
-	return calloc(count != 0 ? count : 1, len != 0 ? len : 1);
+	return mem_check(calloc(count != 0 ? count : 1, len != 0 ? len : 1));
 }
 
 void *
 mem_grow(void *old, size_t count, size_t len)
 {
 	if (mem_is_refused(count, len))
-		return NULL;
-	return reallocarray(old, count != 0 ? count : 1, len != 0 ? len : 1);
+		return mem_check(NULL);
+	return mem_check(reallocarray(old, count != 0 ? count : 1,
+	    len != 0 ? len : 1));
 }
 
 char *
@@ -70,7 +87,7 @@ mem_printf(const char *fmt, ...)
 	len = vsnprintf(NULL, 0, fmt, ap);
 	va_end(ap);
 	if (len < 0 || (ret = mem_array((size_t)len + 1, 1)) == NULL)
-		return NULL;
+		return mem_check(NULL);
 	va_start(ap, fmt);
 	(void)vsnprintf(ret, (size_t)len + 1, fmt, ap);	/* measured above */
 	va_end(ap);

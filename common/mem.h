@@ -22,6 +22,11 @@ char	*mem_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void	 mem_free(void *p);
 /* mem_free_secret() zeroes len bytes (explicit_bzero) before it frees. */
 void	 mem_free_secret(void *p, size_t len);
+/*
+ * After this call, an allocation that fails ends the process.  It is for the
+ * command and the console, which never hold a paid response.
+ */
+void	 mem_exit_on_failure(void);
 /* mem_trim() returns free pages to the kernel. */
 void	 mem_trim(void);
 

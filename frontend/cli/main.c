@@ -15,6 +15,7 @@
 #include "frontend/cli/verbs.h"
 #include "frontend/lib/command/wait.h"
 #include "conf/cache.h"
+#include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "frontend/lib/report/report.h"
@@ -102,6 +103,7 @@ main(int argc, char **argv)
 	const char		*state = NULL;
 	int			 at, status;
 
+	mem_exit_on_failure();
 	conf_cache_enable();
 	if (argc == 3 && strcmp(argv[1], INSTANCE_KEEPER) == 0)
 		return instance_keep(&cli, argv[2]);

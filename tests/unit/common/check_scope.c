@@ -48,6 +48,16 @@ START_TEST(test_taken_text_outlives_its_scope)
 }
 END_TEST
 
+START_TEST(test_failed_allocation_ends_a_program_that_asked_for_it)
+{
+	mem_fail_after(1);
+	ck_assert_ptr_null(mem_strdup("fox"));
+	mem_exit_on_failure();
+	mem_fail_after(1);
+	mem_free(mem_strdup("fox"));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -56,6 +66,8 @@ main(void)
 
 	tcase_add_test(tc, test_descriptor_is_closed_and_errno_kept);
 	tcase_add_test(tc, test_taken_text_outlives_its_scope);
+	tcase_add_exit_test(tc,
+	    test_failed_allocation_ends_a_program_that_asked_for_it, 1);
 	suite_add_tcase(s, tc);
 	return suite_run(s);
 }
