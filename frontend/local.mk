@@ -77,6 +77,17 @@ libcli_a_SOURCES = \
 	frontend/batch/terminal/summary.c \
 	frontend/batch/terminal/terminal.h \
 	frontend/batch/verb.h \
+	frontend/batch/xlsx/xlsx.h \
+	frontend/batch/xlsx/xlsx_book.c \
+	frontend/batch/xlsx/xlsx_date.c \
+	frontend/batch/xlsx/xlsx_drawing.c \
+	frontend/batch/xlsx/xlsx_format.c \
+	frontend/batch/xlsx/xlsx_number.c \
+	frontend/batch/xlsx/xlsx_parts.h \
+	frontend/batch/xlsx/xlsx_sheet.c \
+	frontend/batch/xlsx/xlsx_write.c \
+	frontend/batch/xlsx/xlsx_write.h \
+	frontend/batch/xlsx/xlsx_xml.c \
 	frontend/cli/cmd/bill.c \
 	frontend/cli/cmd/bill.h \
 	frontend/cli/cmd/budget.c \
@@ -93,6 +104,8 @@ libcli_a_SOURCES = \
 	frontend/cli/cmd/metrics.c \
 	frontend/cli/cmd/migrate.c \
 	frontend/cli/cmd/models.c \
+	frontend/cli/cmd/own.c \
+	frontend/cli/cmd/own.h \
 	frontend/cli/cmd/parked.c \
 	frontend/cli/cmd/prices.c \
 	frontend/cli/cmd/prices.h \
@@ -124,6 +137,12 @@ libcli_a_SOURCES = \
 	frontend/cli/doctor/store.c \
 	frontend/cli/doctor/system.c \
 	frontend/cli/doctor/work.c \
+	frontend/cli/prices/decreases.c \
+	frontend/cli/prices/decreases.h \
+	frontend/cli/prices/import.c \
+	frontend/cli/prices/import.h \
+	frontend/cli/prices/merge.c \
+	frontend/cli/prices/merge.h \
 	frontend/cli/setup/choose.c \
 	frontend/cli/setup/conf.c \
 	frontend/cli/setup/database.c \
@@ -191,6 +210,8 @@ libcli_a_SOURCES = \
 	frontend/instance/site/site.h \
 	frontend/instance/start.c \
 	frontend/instance/start.h \
+	frontend/instance/unserved.c \
+	frontend/instance/unserved.h \
 	frontend/lib/advice/again.c \
 	frontend/lib/advice/again.h \
 	frontend/lib/advice/former_store.h \
@@ -217,12 +238,6 @@ libcli_a_SOURCES = \
 	frontend/lib/command/statements.h \
 	frontend/lib/command/wait.c \
 	frontend/lib/command/wait.h \
-	frontend/lib/prices/decreases.c \
-	frontend/lib/prices/decreases.h \
-	frontend/lib/prices/import.c \
-	frontend/lib/prices/import.h \
-	frontend/lib/prices/merge.c \
-	frontend/lib/prices/merge.h \
 	frontend/lib/prices/pricefile.c \
 	frontend/lib/prices/pricefile.h \
 	frontend/lib/prices/renewal.c \
@@ -235,8 +250,6 @@ libcli_a_SOURCES = \
 	frontend/lib/vendors/models.h \
 	frontend/lib/vendors/sdks.c \
 	frontend/lib/vendors/sdks.h \
-	frontend/lib/vendors/unserved.c \
-	frontend/lib/vendors/unserved.h \
 	frontend/run/bypass.c \
 	frontend/run/channels.c \
 	frontend/run/command.c \
@@ -293,7 +306,7 @@ libcli_a_SOURCES = \
 	frontend/tasks/retry.h \
 	frontend/tasks/retry_parked.c \
 	frontend/tasks/search.c
-libcli_a_CFLAGS = $(AM_CFLAGS) $(PQ_CFLAGS)
+libcli_a_CFLAGS = $(AM_CFLAGS) $(PQ_CFLAGS) $(XLSX_CFLAGS)
 
 nodist_libcli_a_SOURCES = frontend/lib/vendors/sdks_shipped.c
 frontend/lib/vendors/sdks_shipped.c: $(dist_sysconf_providers_DATA) tools/sdks2c

@@ -11,12 +11,12 @@
 #include "common/process/exitcodes.h"
 #include "conf/conf.h"
 #include "frontend/instance/site/site.h"
+#include "frontend/instance/unserved.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/lib/prices/pricefile.h"
 #include "frontend/lib/prices/renewal.h"
 #include "frontend/lib/vendors/envfile.h"
 #include "frontend/lib/vendors/sdks.h"
-#include "frontend/lib/vendors/unserved.h"
 
 #define PROVIDER_FILE	".payonce-provider"
 

@@ -3,8 +3,6 @@ noinst_LIBRARIES += libreport.a
 libreport_a_SOURCES = \
 	frontend/lib/db/db.c \
 	frontend/lib/db/db.h \
-	frontend/lib/db/own.c \
-	frontend/lib/db/own.h \
 	frontend/lib/opts/opts.c \
 	frontend/lib/opts/opts.h \
 	frontend/lib/opts/when.c \
@@ -45,19 +43,7 @@ libreport_a_SOURCES = \
 	frontend/lib/sheet/sheet.h \
 	frontend/lib/sheet/sheet_cell.c \
 	frontend/lib/sheet/sheet_read.c \
-	frontend/lib/sheet/xlsx.h \
-	frontend/lib/sheet/xlsx_book.c \
-	frontend/lib/sheet/xlsx_date.c \
-	frontend/lib/sheet/xlsx_drawing.c \
-	frontend/lib/sheet/xlsx_format.c \
-	frontend/lib/sheet/xlsx_number.c \
-	frontend/lib/sheet/xlsx_parts.h \
-	frontend/lib/sheet/xlsx_sheet.c \
-	frontend/lib/sheet/xlsx_write.c \
-	frontend/lib/sheet/xlsx_write.h \
-	frontend/lib/sheet/xlsx_xml.c \
 	frontend/lib/term/fail.c \
 	frontend/lib/term/term.c \
 	frontend/lib/term/term.h
-libreport_a_CFLAGS = $(AM_CFLAGS) $(XLSX_CFLAGS)
 EXTRA_DIST += frontend/lib/README.md

@@ -13,7 +13,7 @@
 
 #include "common/num.h"
 #include "frontend/batch/batch.h"
-#include "frontend/lib/sheet/xlsx_write.h"
+#include "frontend/batch/xlsx/xlsx_write.h"
 
 #define NAME	"answers.xlsx"
 #define DIGITS	"0123456789"

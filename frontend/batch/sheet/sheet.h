@@ -5,7 +5,7 @@
 #define PAYONCE_CLI_BATCH_SHEET_H
 
 #include "frontend/batch/row.h"
-#include "frontend/lib/sheet/xlsx.h"
+#include "frontend/batch/xlsx/xlsx.h"
 
 enum { DOUBTS_SHOWN = 5 };
 

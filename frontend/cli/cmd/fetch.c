@@ -13,7 +13,7 @@
 
 #include "conf/conf.h"
 #include "frontend/cli/cmd/cmd.h"
-#include "frontend/lib/db/own.h"
+#include "frontend/cli/cmd/own.h"
 #include "common/fdutil.h"
 #include "common/statedir/disk.h"
 #include "common/statedir/locate.h"

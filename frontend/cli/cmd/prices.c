@@ -7,13 +7,13 @@
 #include <string.h>
 
 #include "frontend/cli/cmd/cmd.h"
+#include "frontend/cli/prices/decreases.h"
+#include "frontend/cli/prices/import.h"
+#include "frontend/cli/prices/merge.h"
+#include "frontend/instance/instance.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/lib/command/exchange.h"
-#include "frontend/instance/instance.h"
 #include "frontend/lib/command/input.h"
-#include "frontend/lib/prices/decreases.h"
-#include "frontend/lib/prices/import.h"
-#include "frontend/lib/prices/merge.h"
 #include "frontend/lib/vendors/models.h"
 #include "frontend/lib/vendors/sdks.h"
 #include "conf/conf.h"

@@ -20,10 +20,10 @@
 #include "common/statedir/sweep.h"
 #include "conf/conf.h"
 #include "frontend/cli/cmd/cmd.h"
+#include "frontend/cli/cmd/own.h"
 #include "frontend/instance/instance.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/lib/advice/former_store.h"
-#include "frontend/lib/db/own.h"
 #include "transfer/store.h"
 
 enum { HOST_MAX = 1024, REFUSALS_SHOWN = 20 };

@@ -2,7 +2,7 @@
  * own.c - keeps a command from mixing one installation's files with the tasks
  * of another.
  */
-#include "frontend/lib/db/own.h"
+#include "frontend/cli/cmd/own.h"
 
 #include "common/process/exitcodes.h"
 #include "common/statedir/installation.h"

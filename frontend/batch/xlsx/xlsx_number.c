@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "common/err.h"
-#include "frontend/lib/sheet/xlsx_parts.h"
+#include "frontend/batch/xlsx/xlsx_parts.h"
 
 #define DIGITS		"0123456789"
 #define SEPARATORS	" ,.'\u00a0\u202f\u2019"

@@ -5,7 +5,7 @@
  * with each configuration and sent to workers.  fal is imported model by model,
  * so its entries are all kept, to show which ones are current.
  */
-#include "frontend/lib/prices/merge.h"
+#include "frontend/cli/prices/merge.h"
 
 #include "common/buf.h"
 #include "common/mem.h"

@@ -1,8 +1,8 @@
 /*
  * own.h - the database of a command that changes files in state_dir.
  */
-#ifndef PAYONCE_DB_OWN_H
-#define PAYONCE_DB_OWN_H
+#ifndef PAYONCE_CLI_OWN_H
+#define PAYONCE_CLI_OWN_H
 
 struct cli;
 

@@ -11,7 +11,7 @@
 
 #include "common/err.h"
 #include "common/text.h"
-#include "frontend/lib/sheet/xlsx_parts.h"
+#include "frontend/batch/xlsx/xlsx_parts.h"
 
 enum {
 	/* As in Python, since xlsx2csv cut long texts at these boundaries. */

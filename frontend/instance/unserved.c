@@ -1,7 +1,7 @@
 /*
  * unserved.c - refuses a model's name that would select the wrong API.
  */
-#include "frontend/lib/vendors/unserved.h"
+#include "frontend/instance/unserved.h"
 
 #include <fnmatch.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "frontend/lib/sheet/xlsx_parts.h"
+#include "frontend/batch/xlsx/xlsx_parts.h"
 
 enum { SECTIONS_MAX = 4, SHIFT_MAX = 12 };
 

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "common/err.h"
-#include "frontend/lib/sheet/xlsx_parts.h"
+#include "frontend/batch/xlsx/xlsx_parts.h"
 
 #define DAY_MS	INT64_C(86400000)
 

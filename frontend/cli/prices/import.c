@@ -1,7 +1,7 @@
 /*
  * import.c - reads the JSON of genai-prices and of fal's pricing API.
  */
-#include "frontend/lib/prices/import.h"
+#include "frontend/cli/prices/import.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -4,13 +4,13 @@
  * Two entries are compared under every combination of the conditions that
  * either has, so a surcharge that the source lacks counts as a decrease.
  */
-#include "frontend/lib/prices/decreases.h"
+#include "frontend/cli/prices/decreases.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "frontend/lib/prices/merge.h"
+#include "frontend/cli/prices/merge.h"
 #include "provider/parts.h"
 #include "provider/price/pricing.h"
 #include "provider/price/usage.h"

@@ -4,7 +4,7 @@
  * The sheet has inline strings and is spooled to a temporary file, so memory
  * does not grow with the rows.
  */
-#include "frontend/lib/sheet/xlsx_write.h"
+#include "frontend/batch/xlsx/xlsx_write.h"
 
 #include <errno.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/num.h"
-#include "frontend/lib/sheet/xlsx_parts.h"
+#include "frontend/batch/xlsx/xlsx_parts.h"
 
 enum { COLUMNS_MAX = 16384, ROWS_MAX = 1 << 20 };
 

@@ -12,8 +12,8 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/text.h"
+#include "frontend/batch/xlsx/xlsx_parts.h"
 #include "frontend/lib/sheet/sheet.h"
-#include "frontend/lib/sheet/xlsx_parts.h"
 
 enum { COLUMNS_MAX = XLSX_COLUMNS, GRID_COLUMNS = 16384, ROWS_MAX = 1 << 20,
     ROW_BYTES_MAX = 15 << 20, MERGES_MAX = 1 << 20 };

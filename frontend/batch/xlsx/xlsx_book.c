@@ -11,7 +11,7 @@
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
-#include "frontend/lib/sheet/xlsx_parts.h"
+#include "frontend/batch/xlsx/xlsx_parts.h"
 
 enum { STRINGS_BYTES_MAX = 512 << 20, TABLE_BYTES_MAX = 32 << 20,
     LINKS_MAX = 4096, FORMAT_IDS = 1 << 16 };

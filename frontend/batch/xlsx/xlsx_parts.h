@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "common/buf.h"
-#include "frontend/lib/sheet/xlsx.h"
+#include "frontend/batch/xlsx/xlsx.h"
 
 #define XLSX_BYTES_MAX	(1 << 30)	/* of a part, and of the result */
 #define XLSX_PATH_MAX	512
