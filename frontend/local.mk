@@ -61,10 +61,15 @@ libcli_a_SOURCES = \
 	frontend/batch/sheet/encoding.c \
 	frontend/batch/sheet/inputs.c \
 	frontend/batch/sheet/inputs.h \
+	frontend/batch/sheet/json_rows.c \
 	frontend/batch/sheet/missing_files.c \
 	frontend/batch/sheet/missing_files.h \
+	frontend/batch/sheet/reader.c \
+	frontend/batch/sheet/reader.h \
+	frontend/batch/sheet/request_file.c \
 	frontend/batch/sheet/rows.c \
 	frontend/batch/sheet/sheet.h \
+	frontend/batch/sheet/sheet_rows.c \
 	frontend/batch/sheet/workbook.c \
 	frontend/batch/terminal/duplicates.c \
 	frontend/batch/terminal/follow.c \

@@ -84,7 +84,7 @@ uint64_t key_hash_named(struct batch *, struct jtext input);
 uint64_t key_fingerprint(uint64_t hash, const char *name);
 /*
  * An unnamed row's identity is "the nth with this content".  This returns one
- * of that content's counters, of which rows.c uses 0; NULL: out of memory.
+ * of that content's counters, of which reader.c uses 0; NULL: out of memory.
  */
 size_t	*key_count(struct batch *, uint64_t hash, int counter);
 

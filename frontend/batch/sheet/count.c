@@ -58,7 +58,7 @@ count_sheet(struct count *c, FILE *file)
 {
 	struct sheet	 s;
 	size_t		 rows = 0;
-	int		 rc = rows_open_sheet(c->batch, &s, file);
+	int		 rc = sheet_rows_open(c->batch, &s, file);
 
 	while (rc == 0 && rows <= ROWS_MAX &&
 	    ((rc = sheet_next(&s)) == 1 || rc == PO_ERANGE)) {

@@ -61,18 +61,22 @@ struct batch_sheet {
 /* Calls load_rules first, if the file's meaning depends on the provider. */
 int	rows_read(struct batch *, int (*load_rules)(struct batch *, void *),
 	    void *);
-int	rows_open_sheet(const struct batch *, struct sheet *, FILE *);
 bool	rows_are_json(const struct batch *, FILE *);
-/* Fills a row from a line of JSON Lines; 0, PO_ERANGE or PO_ENOMEM. */
-int	rows_split_object(struct row *, struct jtext);
-void	rows_clear_object(struct row *);
-/* What a line of a request file wraps; absent for any other line. */
-struct jtext	rows_find_body(const struct batch *, const struct row *,
-		    struct jtext);
 /* Qualifies "no row" if some rows are skipped. */
 const char	*rows_describe_scope(const struct batch *);
 struct slot	*rows_find(const struct batch *, int64_t line);
 void	rows_done(struct batch *);
+
+/* sheet_rows.c */
+int	sheet_rows_open(const struct batch *, struct sheet *, FILE *);
+
+/* json_rows.c: fills a row from a line; 0, PO_ERANGE or PO_ENOMEM */
+int	json_rows_split(struct row *, struct jtext);
+void	json_rows_clear(struct row *);
+
+/* request_file.c: what a line wraps; absent for any other line */
+struct jtext	request_file_body(const struct batch *, const struct row *,
+		    struct jtext);
 
 /* chain.c */
 

@@ -104,10 +104,10 @@ read_object(const struct batch *b, FILE *text, struct jtext required)
 	buf_init(&clean, INPUT_BYTES_MAX);
 	if (getline(&line, &cap, text) > 0 && line[0] == '{' &&
 	    jtext_clean(line, strlen(line), &clean) == 0 &&
-	    rows_split_object(&row, jtext_of(&clean)) == 0 &&
-	    rows_find_body(b, &row, jtext_of(&clean)).at == NULL)
+	    json_rows_split(&row, jtext_of(&clean)) == 0 &&
+	    request_file_body(b, &row, jtext_of(&clean)).at == NULL)
 		prompt = propose_for(&row, required);
-	rows_clear_object(&row);
+	json_rows_clear(&row);
 	buf_done(&clean);
 	free(line);
 	(void)fclose(text);
@@ -121,7 +121,7 @@ read_cells(const struct batch *b, FILE *text, struct jtext required)
 	struct sheet	 s;
 	char		*prompt;
 
-	if (rows_open_sheet(b, &s, text) == 0 && sheet_next(&s) == 1)
+	if (sheet_rows_open(b, &s, text) == 0 && sheet_next(&s) == 1)
 		for (size_t i = 0; i < s.ncolumns && i < ROW_FIELDS_MAX; i++)
 			row.fields[row.count++] = (struct field){
 			    .name = s.columns[i], .text = s.cells[i] };
@@ -163,11 +163,11 @@ lacks_prompt(const struct batch *b, struct jtext required)
 
 	if (b->terminal.bare_input == NULL || b->terminal.proposal == NULL)
 		return false;
-	is_lacking = rows_split_object(&row,
+	is_lacking = json_rows_split(&row,
 	    (struct jtext){ b->terminal.bare_input,
 	    strlen(b->terminal.bare_input) }) == 0 &&
 	    !is_request(&row, required);
-	rows_clear_object(&row);
+	json_rows_clear(&row);
 	return is_lacking;
 }
 
