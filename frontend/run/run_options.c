@@ -388,12 +388,6 @@ run_options_apply(struct attempt *a)
 		recall_decision(a);
 	needs_operator = c->rebuy_below != NULL || c->pass[0] != NULL ||
 	    c->retries_parked || c->estimate != NULL;
-	/* Another gateway may ignore an option, and buy what it should not. */
-	if (!is_true(report_member(a, "takes_clock"))) {
-		cli_fail(a->cli, "upgrade payonce there", "the gateway at %s "
-		    "is too old", a->origin);
-		return EXIT_CODE_FAILED;
-	}
 	if (find_moved(a).at != NULL && c->new_address == NULL)
 		return refuse_address(a, find_moved(a));
 	if ((rc = tell_gateway(a)) != 0)

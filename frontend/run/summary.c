@@ -64,7 +64,6 @@ static void
 explain_decision(const struct attempt *a)
 {
 	const bool	 has_failed = is_true(report_member(a, "is_error"));
-	const struct jtext is_bound = report_member(a, "is_output_bound");
 	char		 why[TEXT_MAX], task[24];
 
 	if (*text_of(report_member(a, "not_rebought"), "", why) == '\0')
@@ -74,9 +73,7 @@ explain_decision(const struct attempt *a)
 	(void)fprintf(stderr, "%s%s did not buy task %s again%s: %s.\n",
 	    has_failed ? "payonce: " : "  ", a->choices.rebuy_option, task,
 	    has_failed ? ", which was billed for an error" : "", why);
-	/* The report of a 0.6.0 service has only the sentence. */
-	if (is_bound.at != NULL ? is_true(is_bound) :
-	    strstr(why, "limit of output") != NULL)
+	if (is_true(report_member(a, "is_output_bound")))
 		(void)fputs("  " REBUY_EXPECTED " USD goes by what this run's "
 		    "calls have cost.\n", stderr);
 	if (a->choices.remembered.is_yes)

@@ -101,7 +101,6 @@ class Table(TestCase):
                 {
                     "job_id": 1,
                     "accounts": [],
-                    "takes_clock": True,
                     "arrived": 1,
                     "refused": 1,
                     "causes": [{"code": code, "calls": 1}],

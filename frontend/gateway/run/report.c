@@ -127,7 +127,7 @@ send_report(struct call *c, const char *body)
 		end_account(k, out);
 		comma = ", ";
 	}
-	(void)evbuffer_add_printf(out, "], \"takes_clock\" : true");
+	(void)evbuffer_add_printf(out, "]");
 	if (conf->mock_port != 0)
 		(void)evbuffer_add_printf(out, ", \"sandbox\" : {\"is_owner\" "
 		    ": %s}", run_is_owned(c->gateway, &c->run, c->client) ?
