@@ -233,6 +233,7 @@ libcli_a_SOURCES = \
 	frontend/lib/command/exchange.h \
 	frontend/lib/command/input.c \
 	frontend/lib/command/input.h \
+	frontend/lib/command/json_text.h \
 	frontend/lib/command/place.c \
 	frontend/lib/command/place.h \
 	frontend/lib/command/settings_file.c \

@@ -3,6 +3,7 @@ noinst_LIBRARIES += libreport.a
 libreport_a_SOURCES = \
 	frontend/lib/db/db.c \
 	frontend/lib/db/db.h \
+	frontend/lib/db/execute.h \
 	frontend/lib/opts/opts.c \
 	frontend/lib/opts/opts.h \
 	frontend/lib/opts/when.c \
