@@ -35,7 +35,6 @@ static const char	inexact[] = "the vendor may bill more units than the "
 			    "request states";
 static const char	guessed[] = "payonce can only guess how many units the "
 			    "vendor will bill";
-/* payonce.measured_caveat() and unbilled_caveat() have the same texts. */
 static const char	measured[] = "payonce can only guess the cost from the "
 			    "size of the request";
 static const char	unbilled[] = "payonce can only guess the cost, and the "
@@ -510,10 +509,13 @@ bound_request(const struct provider *p, const struct task_context *task,
 		guess_like_dearest(p, task, input, b->guess);
 	}
 	b->is_unbilled = b->caveat == guessed && !may_be_billed(p, task, input);
-	if (b->is_unbilled)
+	if (b->is_unbilled) {
 		b->caveat = unbilled;
-	else if (b->caveat == guessed && b->is_measured)
+		b->caveat_code = "unbilled";
+	} else if (b->caveat == guessed && b->is_measured) {
 		b->caveat = measured;
+		b->caveat_code = "measured";
+	}
 }
 
 static enum formula_kind

@@ -29,6 +29,8 @@ struct bound {
 	char		 guess[DECIMAL_MAX];
 	const char	*currency;
 	const char	*caveat;	/* why it may be exceeded, or NULL */
+	/* "unbilled" or "measured" for those kinds of guess, or else NULL. */
+	const char	*caveat_code;
 	bool		 is_listed;	/* amount is the model's formula */
 	bool		 has_tools;	/* that run at the vendor */
 	bool		 lacks_fee;	/* one has no price; see caveat */

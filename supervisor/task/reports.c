@@ -262,6 +262,7 @@ on_mark(struct child *c, const struct frame *f)
 	    (err = mp_dup_opt(m.guess, &t->report.guess)) != 0 ||
 	    (err = mp_dup_opt(m.tariff, &t->report.tariff)) != 0 ||
 	    (err = mp_dup_opt(m.caveat, &t->report.caveat)) != 0 ||
+	    (err = mp_dup_opt(m.caveat_code, &t->report.caveat_code)) != 0 ||
 	    (err = mp_dup_opt(m.rows, &t->report.rows)) != 0 ||
 	    (err = mp_dup_opt(m.callback, &t->report.callback)) != 0 ||
 	    (err = mp_dup_opt(m.bound_currency,

@@ -113,6 +113,7 @@ report_done(struct report *r)
 	mem_free(r->currency);
 	mem_free(r->bound);
 	mem_free(r->caveat);
+	mem_free(r->caveat_code);
 	mem_free(r->guess);
 	mem_free(r->tariff);
 	mem_free(r->most);

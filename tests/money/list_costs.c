@@ -59,7 +59,7 @@ print_mark(const struct provider *p, const char *model, const char *input)
 		return 1;
 	const char *const members[][2] = { { "bound", b.amount },
 	    { "most", b.most }, { "guess", b.guess }, { "caveat", b.caveat },
-	    { "tariff", b.tariff },
+	    { "caveat_code", b.caveat_code }, { "tariff", b.tariff },
 	    { "lacks_fee", b.lacks_fee ? "true" : "" } };
 
 	(void)printf("{\"bound_in\":\"%s\"", b.currency);

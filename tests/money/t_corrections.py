@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import subprocess
 import unittest
 
@@ -86,6 +87,12 @@ def notes(job=None):
 def pass_days(days):
     db.execute("UPDATE payonce.recent_bill SET at = at - %s * interval '1 day'", days)
     db.execute("SELECT payonce.host_seen('a', 'box', 1, '1', '{}', 0, '{}', false, 60)")
+
+
+def translate(migration):
+    """Repeats the statement by which a migration translates stored rows."""
+    (path,) = (LIB.parents[1] / "sql/migrations").glob(f"*-{migration}.sql")
+    db.execute(re.search(r"(?ms)^UPDATE .*?;$", path.read_text())[0].replace("%", "%%"))
 
 
 @contextlib.contextmanager
@@ -407,6 +414,31 @@ class OwnBills(Case):
                     self.assertEqual(Request(song, "bob").is_sent, is_sent)
                     # In flight it still counts like the dearest bill.
                     self.assertFalse(is_sent and Request(firm(1), "cy").is_sent)
+
+
+class Codes(Case):
+    """The rules read codes, so that any text for people may be reworded."""
+
+    UNBILLED = "payonce can only guess the cost, and the vendor states no bill"
+
+    def test_guesses_need_no_trial_if_no_bill_is_expected(self):
+        for caveat, is_sent in ({"caveat_code": "unbilled"}, True), ({"caveat": self.UNBILLED}, False):
+            with self.subTest(caveat), savepoint():
+                limit(100)
+                self.assertEqual([Request(guess(1) | caveat).is_sent for _ in range(2)], [True, is_sent])
+
+    def test_a_measured_guess_needs_only_itself(self):
+        Request(guess(1)).bill(8)
+        limit(10)
+        for caveat, is_sent in ({"caveat_code": "measured"}, True), ({}, False):
+            with self.subTest(caveat), savepoint():
+                self.assertEqual(Request(guess(1) | caveat).is_sent, is_sent)
+
+    def test_an_upgrade_gives_stored_caveats_their_codes(self):
+        limit(100)
+        Request(guess(1) | {"caveat": self.UNBILLED})
+        translate("caveat-codes")
+        self.assertEqual(db.execute("SELECT code FROM payonce.bound_caveat"), "unbilled")
 
 
 class MissingFees(Case):

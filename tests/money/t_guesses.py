@@ -244,11 +244,11 @@ class Guesses(TestCase):
         claim = pathlib.Path(__file__).resolve().parents[1] / "lib/claim.sql"
         rounds = database(WALK.format(claim=claim, cases=json.dumps(list(approximate.values())))).split()
         # All three requests of a model go at once if no bill is expected.
-        unbilled = sum("no bill" in mark["caveat"] for mark in approximate.values())
+        unbilled = sum(mark.get("caveat_code") == "unbilled" for mark in approximate.values())
         trials = len(approximate) - unbilled
         self.assertGreater(trials, 400)
         # A measured guess needs only itself, so its third request is the one that exceeds the limit.
-        measured = sum("size of the request" in mark["caveat"] for mark in approximate.values())
+        measured = sum(mark.get("caveat_code") == "measured" for mark in approximate.values())
         self.assertLess(measured, 50)
         self.assertEqual(list(map(int, rounds)), [trials + 3 * unbilled, trials, measured, trials - measured])
         print(f"{len(approximate)} of {len({mark['model'] for mark in marks})} models have a guessed bound")

@@ -46,8 +46,10 @@ put_bound(struct submit *s, size_t n, const struct bound *b)
 			    "false");
 
 	/* The rows share one caveat, and a refusal is to name the fee. */
-	if (b->caveat != NULL && !s->bound.lacks_fee)
+	if (b->caveat != NULL && !s->bound.lacks_fee) {
 		s->bound.caveat = b->caveat;
+		s->bound.caveat_code = b->caveat_code;
+	}
 	s->bound.lacks_fee |= b->lacks_fee;
 	if (rc == 0 && b->lacks_fee)
 		rc = buf_puts(out, ",\"lacks_fee\":true");

@@ -103,16 +103,6 @@ BEGIN
 	    WHERE r.model IS NOT DISTINCT FROM t.model AND r.cost_actual IS NULL);
 END $$;
 
--- The caveat of a guess for which no bill is expected; provider/price/bound.c has it too.
-CREATE OR REPLACE FUNCTION payonce.unbilled_caveat() RETURNS text LANGUAGE sql IMMUTABLE AS $$
-	SELECT 'payonce can only guess the cost, and the vendor states no bill'
-$$;
-
--- The caveat of a measured guess; provider/price/bound.c has it too.
-CREATE OR REPLACE FUNCTION payonce.measured_caveat() RETURNS text LANGUAGE sql IMMUTABLE AS $$
-	SELECT 'payonce can only guess the cost from the size of the request'
-$$;
-
 -- The detail of a task that waits only for margins, by which it is found again.
 CREATE OR REPLACE FUNCTION payonce.margin_detail(b payonce.budget, p_customer text)
 RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$

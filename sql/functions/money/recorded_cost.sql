@@ -28,7 +28,7 @@ BEGIN
 		cost_estimated := r.reserved;
 		currency := r.currency;
 		-- A guess that no bill can correct must not keep other models' trials waiting.
-		is_guess := nullif(r.is_guess AND m.caveat IS DISTINCT FROM payonce.unbilled_caveat(), false);
+		is_guess := nullif(r.is_guess AND m.caveat_code IS DISTINCT FROM 'unbilled', false);
 		cost_announced := r.announced_most;
 		v_plain := r.uncorrected;
 	ELSE

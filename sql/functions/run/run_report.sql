@@ -394,7 +394,7 @@ BEGIN
 		WHEN q.is_reserved THEN 'reservation' ELSE 'slot' END, 'kind', q.kind, 'error', q.error,
 		'calls', q.calls, 'running', r.calls, 'is_never_billed', EXISTS (
 		    SELECT FROM payonce.bound_caveat s, payonce.generation_task t
-		     WHERE s.kind = q.kind AND s.caveat = payonce.unbilled_caveat()
+		     WHERE s.kind = q.kind AND s.code = 'unbilled'
 		       AND t.id = s.task_id AND t.model = q.model))
 	  FROM (SELECT t.kind, count(*) AS calls,
 		    min(t.model) FILTER (WHERE t.wait_cause = 'trial') AS model,

@@ -79,9 +79,9 @@ BEGIN
 	-- Cheap rows reserve first, so that a dear one keeps none of them waiting.
 	v_marks := ARRAY(SELECT jsonb_populate_record(p_change,
 		a.bound || jsonb_build_object('id', t.id,
-		'cost', k.estimate / 2, 'currency', k.currency,
-		'caveat', CASE WHEN a.bound->'has_caveat' = 'false' THEN NULL
-		    ELSE p_change.caveat END))
+		'cost', k.estimate / 2, 'currency', k.currency)
+		|| CASE WHEN a.bound->'has_caveat' = 'false'
+		    THEN '{"caveat": null, "caveat_code": null}'::jsonb ELSE '{}' END)
 	    FROM ROWS FROM (unnest(b.tasks), jsonb_array_elements(v_rows->'bounds')) a(id, bound)
 	    JOIN payonce.generation_task t ON t.id = a.id
 	    JOIN payonce.kind k USING (kind)

@@ -112,7 +112,7 @@ DECLARE
 	v_view		text := concat(' for ', v_owners);
 BEGIN
 	is_admitted := false;
-	IF r.is_guess AND r.caveat IS DISTINCT FROM payonce.unbilled_caveat() THEN
+	IF r.is_guess AND r.caveat_code IS DISTINCT FROM 'unbilled' THEN
 		v_own_margin := payonce.guess_margin(t.id, r.source, r.most);
 	END IF;
 	FOREACH b IN ARRAY p_budgets LOOP
@@ -190,7 +190,7 @@ BEGIN
 	END IF;
 	IF r.caveat IS NOT NULL AND r.reserved IS NOT NULL THEN
 		INSERT INTO payonce.bound_caveat AS c
-		VALUES (t.kind, r.caveat, payonce.period_start('day'), t.id)
+		VALUES (t.kind, r.caveat, payonce.period_start('day'), t.id, r.caveat_code)
 		ON CONFLICT (kind, caveat) DO UPDATE
 		   SET day = EXCLUDED.day, task_id = EXCLUDED.task_id
 		 -- budget_note names the latest trial.
