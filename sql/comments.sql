@@ -170,6 +170,8 @@ COMMENT ON COLUMN payonce.generation_task.wait_budget IS
     'The name of the budget for which the task waits, while its reason is "budget" or "reserved".';
 COMMENT ON COLUMN payonce.generation_task.wait_cause IS
     'Why that budget does not admit the task: "limit", "no_price", "currency", "trial" or "held".';
+COMMENT ON COLUMN payonce.generation_task.wait_key IS
+    'While its reason is "reserved", the key by which the task is resumed; see wait_key().';
 COMMENT ON COLUMN payonce.generation_task.is_guess IS
     'True if the latest mark has reserved a guessed bound under a hard limit.';
 COMMENT ON COLUMN payonce.generation_task.wait_amount IS

@@ -440,6 +440,28 @@ class Codes(Case):
         translate("caveat-codes")
         self.assertEqual(db.execute("SELECT code FROM payonce.bound_caveat"), "unbilled")
 
+    def test_a_wait_for_reservations_ends_by_its_key(self):
+        waits = (firm(6), None), (guess(1), None), (guess(0.4), 0.4)
+        for (mark, first_bill), scope, is_old in itertools.product(waits, ({}, {"customer": "*"}), (False, True)):
+            with self.subTest(mark, scope=scope, is_old=is_old), savepoint():
+                limit(10, **scope)
+                if first_bill:
+                    Request(mark, "ann").bill(first_bill)
+                requests = [Request(mark, "ann")]
+                while requests[-1].is_sent:
+                    requests.append(Request(mark, "ann"))
+                *sent, waiting = requests
+                assert write(waiting.lease | {"op": "release", "reason": "mark_lost"})
+                self.assertEqual((waiting["reason"], waiting["due"]), ("reserved", False))
+                if is_old:
+                    key = waiting["wait_key"]
+                    db.execute("UPDATE payonce.generation_task SET wait_key = NULL")
+                    translate("wait-keys")
+                    self.assertEqual(waiting["wait_key"], key)
+                db.execute("UPDATE payonce.generation_task SET detail = 'reworded' WHERE reason = 'reserved'")
+                sent[0].bill(0.4)
+                self.assertTrue(waiting["due"])
+
 
 class MissingFees(Case):
     def test_the_priced_part_is_a_lower_bound(self):

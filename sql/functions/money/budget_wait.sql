@@ -43,6 +43,14 @@ LANGUAGE sql IMMUTABLE AS $$
 	    AND s.run_at <= t.deferred_at) IS TRUE
 $$;
 
+-- Names the tasks that wait for the same thing under budget b, so that they are found again.
+-- p_what is 'reservations', 'margins' (of guesses) or 'trial'.
+CREATE OR REPLACE FUNCTION payonce.wait_key(p_what text, b payonce.budget, p_customer text)
+RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN ROW(p_what, b.name, CASE WHEN b.customer IS NOT NULL THEN p_customer END)::text;
+END $$;
+
 -- Locks the first due tasks that budget b would refuse like t.  Each scope has its own
 -- statement, so that no other customer's or job's queue is read.
 --
@@ -55,8 +63,9 @@ LANGUAGE plpgsql
     SET enable_bitmapscan = off SET enable_sort = off SET enable_incremental_sort = off
 AS $$
 DECLARE
-	v_is_margin	boolean := t.detail = payonce.margin_detail(b, t.customer);
-	v_is_by_model	boolean := v_is_margin OR t.detail = payonce.trial_detail(b, t.customer);
+	v_key		text := coalesce(CASE t.reason WHEN 'reserved' THEN t.wait_key END, '');
+	v_is_margin	boolean := v_key = payonce.wait_key('margins', b, t.customer);
+	v_is_by_model	boolean := v_is_margin OR v_key = payonce.wait_key('trial', b, t.customer);
 	v_model		text := CASE WHEN v_is_by_model THEN t.model END;
 	v_default	text := (SELECT k.model FROM payonce.kind k WHERE k.kind = t.kind);
 BEGIN
@@ -105,12 +114,12 @@ BEGIN
 	IF t.reason = 'budget' THEN
 		v_ids := ARRAY(SELECT s.id FROM payonce.generation_task s
 		    WHERE s.reason = 'reserved' AND NOT s.due AND s.finished_at IS NULL
-		      AND hashtext(s.detail) = ANY (ARRAY[
-			hashtext(payonce.reserved_detail(b, t.customer)),
-			hashtext(payonce.margin_detail(b, t.customer)),
-			hashtext(payonce.trial_detail(b, t.customer))])
+		      AND hashtext(s.wait_key) = ANY (ARRAY[
+			hashtext(payonce.wait_key('reservations', b, t.customer)),
+			hashtext(payonce.wait_key('margins', b, t.customer)),
+			hashtext(payonce.wait_key('trial', b, t.customer))])
 		      AND s.kind = t.kind
-		    ORDER BY hashtext(s.detail) LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED);
+		    ORDER BY hashtext(s.wait_key) LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED);
 	END IF;
 	-- If t is still due, its kind is held, and the queue stays as it is.
 	IF NOT t.due THEN
@@ -118,7 +127,7 @@ BEGIN
 	END IF;
 	UPDATE payonce.generation_task u
 	   SET reason = t.reason, detail = t.detail, due = false, wait_budget = t.wait_budget,
-	       wait_cause = t.wait_cause, deferred_at = t.deferred_at,
+	       wait_cause = t.wait_cause, wait_key = t.wait_key, deferred_at = t.deferred_at,
 	       run_at = CASE WHEN t.due THEN u.run_at
 		WHEN t.reason = 'budget' THEN t.run_at
 		WHEN u.files_host = payonce.batch_owner()
@@ -149,9 +158,9 @@ BEGIN
 	LOOP
 		-- This lock makes a concurrent wakeup outlast our commit.
 		SELECT s.kind, s.model, s.customer, s.job_id, s.reason, s.detail, s.due, s.run_at,
-		    s.wait_budget, s.wait_cause, s.deferred_at
+		    s.wait_budget, s.wait_cause, s.wait_key, s.deferred_at
 		  INTO t.kind, t.model, t.customer, t.job_id, t.reason, t.detail, t.due, t.run_at,
-		    t.wait_budget, t.wait_cause, t.deferred_at
+		    t.wait_budget, t.wait_cause, t.wait_key, t.deferred_at
 		  FROM payonce.generation_task s
 		 WHERE s.id = d.task_id AND s.deferred_at = d.deferred_at AND s.detail = d.detail
 		   FOR NO KEY UPDATE SKIP LOCKED;
@@ -164,23 +173,25 @@ BEGIN
 	RETURN v_total;
 END $$;
 
--- The detail of a task that waits for reservations, by which it is found again.
-CREATE OR REPLACE FUNCTION payonce.reserved_detail(b payonce.budget,
-    p_customer text) RETURNS text
-LANGUAGE plpgsql IMMUTABLE AS $$
+-- Tells people what a wait_key() means.
+CREATE OR REPLACE FUNCTION payonce.wait_detail(p_what text, b payonce.budget, p_customer text)
+RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
-	RETURN format('budget %s%s: what is left is reserved for requests in '
-	    'flight', b.name, CASE WHEN b.customer IS NOT NULL
-	    THEN ' of ' || p_customer END);
+	RETURN format('budget %s%s: %s%s', b.name,
+	    CASE WHEN b.customer IS NOT NULL THEN ' of ' || p_customer END,
+	    CASE p_what WHEN 'trial'
+		THEN 'the cost is only a guess, so one request runs at a time until the model has a bill'
+		ELSE 'what is left is reserved for requests in flight' END,
+	    CASE p_what WHEN 'margins' THEN ', where a guessed cost counts twenty times' END);
 END $$;
 
 -- Defers a task until resume_reserved() finds it.  The time is only a fallback,
 -- for reservations that end outside write().  With p_is_full the queue behind it
--- waits too, instead of being claimed and refused task by task.  p_detail is one of those that
--- resume_reserved() looks for.  p_is_held: what it waits for will not
--- end soon (long_reservation.sql), so a call is refused instead.
+-- waits too, instead of being claimed and refused task by task.  p_what is as for
+-- wait_key().  p_is_held: what it waits for will not end soon (long_reservation.sql),
+-- so a call is refused instead.
 CREATE OR REPLACE FUNCTION payonce.await_reserved(t payonce.generation_task,
-    b payonce.budget, p_detail text, p_is_full boolean, p_is_held boolean)
+    b payonce.budget, p_what text, p_is_full boolean, p_is_held boolean)
 RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
@@ -192,9 +203,11 @@ BEGIN
 		RETURN;
 	END IF;
 	UPDATE payonce.generation_task u
-	   SET reason = 'reserved', due = false, wait_budget = b.name, detail = p_detail,
+	   SET reason = 'reserved', due = false, wait_budget = b.name,
+	       wait_key = payonce.wait_key(p_what, b, t.customer),
+	       detail = payonce.wait_detail(p_what, b, t.customer),
 	       wait_cause = CASE WHEN p_is_held THEN 'held'
-		WHEN p_detail = payonce.trial_detail(b, t.customer) THEN 'trial' ELSE 'limit' END,
+		WHEN p_what = 'trial' THEN 'trial' ELSE 'limit' END,
 	       deferred_at = clock_timestamp(),
 	       -- Each try of a vendor batch costs an upload, so its fallback is late.
 	       run_at = clock_timestamp() + CASE WHEN payonce.is_batch_row(u) THEN interval '10 minutes'
@@ -205,23 +218,23 @@ BEGIN
 	END IF;
 END $$;
 
--- Of the tasks that wait with this detail, the first p_count of each kind try again.
-CREATE OR REPLACE FUNCTION payonce.resume_waiting(p_detail text, p_count bigint)
+-- Of the tasks that wait under this key, the first p_count of each kind try again.
+CREATE OR REPLACE FUNCTION payonce.resume_waiting(p_key text, p_count bigint)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-	v_key	int := hashtext(p_detail);
+	v_key	int := hashtext(p_key);
 	v_kind	text := '';
 BEGIN
 	LOOP
 		SELECT s.kind INTO v_kind FROM payonce.generation_task s
 		 WHERE s.reason = 'reserved' AND NOT s.due AND s.finished_at IS NULL
-		   AND hashtext(s.detail) = v_key AND s.kind > v_kind
+		   AND hashtext(s.wait_key) = v_key AND s.kind > v_kind
 		 ORDER BY s.kind LIMIT 1;
 		EXIT WHEN NOT FOUND;
 		UPDATE payonce.generation_task u SET due = true, run_at = clock_timestamp()
 		 WHERE u.id = ANY (ARRAY(SELECT s.id FROM payonce.generation_task s
 			 WHERE s.reason = 'reserved' AND NOT s.due AND s.finished_at IS NULL
-			   AND hashtext(s.detail) = v_key AND s.kind = v_kind
+			   AND hashtext(s.wait_key) = v_key AND s.kind = v_kind
 			 ORDER BY s.priority, s.id LIMIT p_count
 			   FOR NO KEY UPDATE SKIP LOCKED));
 		PERFORM pg_notify('payonce_new', v_kind);
@@ -256,12 +269,12 @@ BEGIN
 		l := payonce.budget_load(v.budget, v.customer);
 		CONTINUE WHEN l.calls > 0 AND l.spent < (v.budget).hard
 		    AND l.spent + l.flying >= (v.budget).hard;
-		PERFORM payonce.resume_waiting(payonce.reserved_detail(v.budget, v.customer),
+		PERFORM payonce.resume_waiting(payonce.wait_key('reservations', v.budget, v.customer),
 		    v.tasks);
-		PERFORM payonce.resume_waiting(payonce.margin_detail(v.budget, v.customer),
+		PERFORM payonce.resume_waiting(payonce.wait_key('margins', v.budget, v.customer),
 		    v.tasks);
 		IF l.trials = 0 THEN
-			PERFORM payonce.resume_waiting(payonce.trial_detail(v.budget, v.customer),
+			PERFORM payonce.resume_waiting(payonce.wait_key('trial', v.budget, v.customer),
 			    v.tasks);
 		END IF;
 	END LOOP;

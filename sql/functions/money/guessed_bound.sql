@@ -103,22 +103,6 @@ BEGIN
 	    WHERE r.model IS NOT DISTINCT FROM t.model AND r.cost_actual IS NULL);
 END $$;
 
--- The detail of a task that waits only for margins, by which it is found again.
-CREATE OR REPLACE FUNCTION payonce.margin_detail(b payonce.budget, p_customer text)
-RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$
-BEGIN
-	RETURN payonce.reserved_detail(b, p_customer) || ', where a guessed cost counts twenty times';
-END $$;
-
--- The detail of a task that waits for another trial, by which it is found again.
-CREATE OR REPLACE FUNCTION payonce.trial_detail(b payonce.budget, p_customer text)
-RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$
-BEGIN
-	RETURN format('budget %s%s: the cost is only a guess, so one request runs at a time '
-	    'until the model has a bill', b.name,
-	    CASE WHEN b.customer IS NOT NULL THEN ' of ' || p_customer END);
-END $$;
-
 -- Whether a trial may start under this limit.  If not, it is made to wait, together
 -- with the queued tasks of its model.  p_trials are in flight.
 CREATE OR REPLACE FUNCTION payonce.admits_trial(t payonce.generation_task,
@@ -126,7 +110,7 @@ CREATE OR REPLACE FUNCTION payonce.admits_trial(t payonce.generation_task,
 LANGUAGE plpgsql AS $$
 BEGIN
 	IF p_trials > 0 THEN
-		PERFORM payonce.await_reserved(t, b, payonce.trial_detail(b, t.customer), true, EXISTS (
+		PERFORM payonce.await_reserved(t, b, 'trial', true, EXISTS (
 		    SELECT FROM payonce.budget_holders(b, t.customer, t.job_id) h
 		     WHERE h.has_trial));
 	END IF;

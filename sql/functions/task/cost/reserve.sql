@@ -11,7 +11,7 @@ DECLARE
 	v_customer text := CASE WHEN b.customer IS NOT NULL THEN t.customer END;
 	v_lack	numeric := p_spent + p_unseen + r.need - b.hard;
 	v_taken	numeric := p_spent + p_flying;
-	v_detail text;
+	v_what	text := 'reservations';
 BEGIN
 	IF v_lack + p_flying + p_margins <= 0 THEN
 		RETURN true;
@@ -22,12 +22,10 @@ BEGIN
 	 WHERE u.id = t.id;
 	IF v_lack <= 0 THEN
 		IF v_lack + p_flying <= 0 THEN
-			v_detail := payonce.margin_detail(b, t.customer);
+			v_what := 'margins';
 			v_taken := v_taken + p_margins;
-		ELSE
-			v_detail := payonce.reserved_detail(b, t.customer);
 		END IF;
-		PERFORM payonce.await_reserved(t, b, v_detail, v_taken + r.usual >= b.hard,
+		PERFORM payonce.await_reserved(t, b, v_what, v_taken + r.usual >= b.hard,
 		    v_lack + coalesce(sum(h.amount), 0) > 0)
 		   FROM payonce.budget_holders(b, t.customer, t.job_id) h;
 	ELSIF r.source = 'unlisted' AND r.is_trial AND p_spent < b.hard
