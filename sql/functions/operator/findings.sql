@@ -122,7 +122,7 @@ BEGIN
 	RETURN QUERY SELECT 'files', f.owner, true,
 	    (SELECT h.seen_at FROM payonce.host h WHERE h.owner = f.owner), f.tasks,
 	    format('%s of kind %s, whose files are on %s', f.tasks, f.kind, f.owner), NULL::text,
-	    substring(f.advice FROM '(.*): payonce waive '), substring(f.advice FROM 'payonce waive .*')
+	    f.step, f.command
 	  FROM payonce.files_awaited f;
 
 	RETURN QUERY SELECT 'missing_provider', m.kind, true,

@@ -121,15 +121,8 @@ SELECT coalesce(c.kind, h.kind) AS kind, coalesce(c.waiting, 0) AS waiting,
 -- What no host can take, because the one that has the files of a step's parents, or
 -- of a result, is not there or does not serve the kind; and what a person may do.
 CREATE OR REPLACE VIEW payonce.files_awaited AS
-SELECT s.files_host AS owner, s.kind, s.tasks, CASE
-    WHEN strpos(s.files_host, ' and ') > 0 THEN format('no host has all of '
-	'them: copy them to one host, into the same directory as now, and give '
-	'up the others: payonce waive %s --force --note WHY',
-	split_part(s.files_host, ' and ', 1))
-    ELSE format('start payonced there, with a kind %s; if the host is gone for '
-	'good, or its files were copied to the same directory on another: '
-	'payonce waive %s --note WHY', s.kind, s.files_host)
-    END AS advice
+SELECT s.files_host AS owner, s.kind, s.tasks, a.step || ': ' || a.command AS advice,
+    a.step, a.command
   FROM (SELECT w.files_host, w.kind, count(*) AS tasks FROM (
 		SELECT t.files_host, t.kind FROM payonce.generation_task t
 		 WHERE t.status = 'PENDING' AND t.due AND t.files_host <> ''
@@ -138,7 +131,15 @@ SELECT s.files_host AS owner, s.kind, s.tasks, CASE
 		SELECT t.files_host, t.kind FROM payonce.generation_task t
 		 WHERE t.status IN ('RUNNING', 'SUBMITTED')
 		   AND t.files_host <> '' AND t.result IS NOT NULL) w
-	 GROUP BY w.files_host, w.kind) s
+	 GROUP BY w.files_host, w.kind) s,
+       LATERAL (SELECT strpos(s.files_host, ' and ') > 0) f(is_spread),
+       LATERAL (SELECT CASE WHEN f.is_spread
+		THEN 'no host has all of them: copy them to one host, into the same directory '
+		    'as now, and give up the others'
+		ELSE format('start payonced there, with a kind %s; if the host is gone for good, '
+		    'or its files were copied to the same directory on another', s.kind) END,
+	    format('payonce waive %s%s --note WHY', split_part(s.files_host, ' and ', 1),
+		CASE WHEN f.is_spread THEN ' --force' END)) a(step, command)
  WHERE NOT EXISTS (SELECT FROM payonce.host h
 	JOIN payonce.host_lease l ON payonce.host_of(l.owner) = h.owner
 	 AND l.expires_at > clock_timestamp()
