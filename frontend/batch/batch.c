@@ -4,11 +4,14 @@
  * All rows are enqueued in one transaction, and the database decides which are
  * new, so the command can be killed and repeated at any point.
  */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/job/command_line.h"
 #include "frontend/batch/job/early_stop.h"
@@ -22,6 +25,7 @@
 #include "frontend/instance/start.h"
 #include "frontend/lib/command/input.h"
 #include "frontend/lib/command/wait.h"
+#include "frontend/lib/db/execute.h"
 #include "frontend/lib/report/progress.h"
 #include "frontend/tasks/retry.h"
 
@@ -46,45 +50,33 @@ struct options {
 };
 
 static int
-execute(struct cli *cli, const char *sql, int nparams,
-    const char *const *params)
-{
-	PGresult	*res = db_query(cli, sql, nparams, params);
-	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
-
-	PQclear(res);
-	return rc;
-}
-
-static int
 read_template(struct batch *b, const char *word)
 {
-	char	*text = NULL;
-	int	 rc;
+	SCOPED_TEXT char *text = NULL;
+	const int rc = encoding_read_json(b, word, "a template is an input or "
+	    "a job, with \"{{column}}\" where a cell goes", &text);
 
-	rc = encoding_read_json(b, word, "a template is an input or a job, "
-	    "with \"{{column}}\" where a cell goes", &text);
-	if (rc == 0 && jtext_clean(text, strlen(text),
-	    &b->request.template) != 0)
-		rc = cli_usage(b->cli,
+	if (rc != 0)
+		return rc;
+	if (jtext_clean(text, strlen(text), &b->request.template) != 0)
+		return cli_usage(b->cli,
 		    "the template exceeds 16 MB or 60 levels");
-	else if (rc == 0 && strstr(text, "{{") == NULL)
-		rc = cli_usage(b->cli, "the template has no {{column}}");
-	b->request.has_steps = rc == 0 && jtext_type(jtext_child(
+	if (strstr(text, "{{") == NULL)
+		return cli_usage(b->cli, "the template has no {{column}}");
+	b->request.has_steps = jtext_type(jtext_child(
 	    jtext_of(&b->request.template), "steps")) == JTEXT_OBJECT;
 	if (b->request.has_steps) {
 		b->request.step_model = b->model;
 		b->kind = b->model = NULL;
 	}
-	mem_free(text);
-	return rc;
+	return 0;
 }
 
 static int
 read_request(struct batch *b, const struct options *o)
 {
-	struct prompt	*p = &b->prompt;
-	int		 rc = 0;
+	struct prompt *p = &b->prompt;
+	int rc;
 
 	if (o->prompt == NULL && (o->system || o->fields || o->schema))
 		return cli_usage(b->cli, "--system, --fields and --schema need "
@@ -94,34 +86,34 @@ read_request(struct batch *b, const struct options *o)
 		    "not both");
 	if (o->fields != NULL && o->schema != NULL)
 		return cli_usage(b->cli, "give --fields or --schema, not both");
-	if (o->template != NULL)
-		rc = read_template(b, o->template);
-	if (rc == 0 && o->prompt != NULL)
-		rc = prompt_read(b, "--prompt", o->prompt, &p->text);
-	if (rc == 0 && o->system != NULL)
-		rc = prompt_read(b, "--system", o->system, &p->system);
-	if (rc == 0 && o->fields != NULL)
-		rc = fields_parse(b, o->fields);
-	if (rc == 0 && o->schema != NULL)
-		rc = fields_read_schema(b, o->schema);
-	if (rc == 0 && b->request.has_steps &&
-	    (o->settings[0] || o->tokens > 0))
-		rc = cli_usage(b->cli, "%s does not apply to a job's steps",
+	if (o->template != NULL && (rc = read_template(b, o->template)) != 0)
+		return rc;
+	if (o->prompt != NULL &&
+	    (rc = prompt_read(b, "--prompt", o->prompt, &p->text)) != 0)
+		return rc;
+	if (o->system != NULL &&
+	    (rc = prompt_read(b, "--system", o->system, &p->system)) != 0)
+		return rc;
+	if (o->fields != NULL && (rc = fields_parse(b, o->fields)) != 0)
+		return rc;
+	if (o->schema != NULL && (rc = fields_read_schema(b, o->schema)) != 0)
+		return rc;
+	if (b->request.has_steps && (o->settings[0] || o->tokens > 0))
+		return cli_usage(b->cli, "%s does not apply to a job's steps",
 		    o->tokens > 0 ? "--max-tokens" : "--set");
 	source_take_options(b, o->fields, o->settings);
-	return rc != 0 ? rc : settings_parse(b, o->settings);
+	return settings_parse(b, o->settings);
 }
 
 static int
 read_job(struct batch *b, const char *sql)
 {
-	PGresult	*res = db_query(b->cli, sql, 1,
-			    (const char *[]){ b->job.key });
+	SCOPED_ROWS PGresult *res =
+	    db_query(b->cli, sql, 1, (const char *[]){ b->job.key });
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	(void)strlcpy(b->job.id, PQgetvalue(res, 0, 0), sizeof(b->job.id));
-	PQclear(res);
 	return 0;
 }
 
@@ -142,7 +134,7 @@ refuse_unknown(const struct batch *b)
 static int
 judge_answers(struct batch *b)
 {
-	return execute(b->cli, "SELECT count(*) "
+	return db_execute(b->cli, "SELECT count(*) "
 	    "FROM payonce.batch_read($1, ARRAY(SELECT DISTINCT line FROM "
 	    "payonce.batch_task WHERE job_id = $1 AND line IS NOT NULL AND "
 	    "fault IS NULL), nullif($2, '')::jsonb)", 2,
@@ -159,15 +151,16 @@ plan(struct batch *b, struct preview *p)
 		return refuse_unknown(b);
 	if (b->is_retry && b->job.id[0] != '\0' && judge_answers(b) != 0)
 		return EXIT_CODE_FAILED;
-	return server_check(b) != 0 || match_rows(b) != 0 ?
-	    EXIT_CODE_FAILED : preview_show(b, p);
+	if (server_check(b) != 0 || match_rows(b) != 0)
+		return EXIT_CODE_FAILED;
+	return preview_show(b, p);
 }
 
 static int
 add_chunk(struct batch *b, const char *const *params, void *arg)
 {
 	(void)arg;
-	return execute(b->cli, "SELECT count(*) FROM " ADD_ROWS("false"), 5,
+	return db_execute(b->cli, "SELECT count(*) FROM " ADD_ROWS("false"), 5,
 	    params);
 }
 
@@ -175,62 +168,63 @@ add_chunk(struct batch *b, const char *const *params, void *arg)
 static int
 begin_job(struct batch *b)
 {
-	char	 quoted[sizeof(b->job.id)];
+	char quoted[sizeof(b->job.id)];
 
 	memcpy(quoted, b->job.id, sizeof(quoted));
-	if ((b->match.choices != NULL && takes_number(b) != 0) ||
-	    read_job(b, "SELECT payonce.batch_begin($1)") != 0)
+	if (b->match.choices != NULL && takes_number(b) != 0)
 		return EXIT_CODE_FAILED;
-	return quoted[0] == '\0' || strcmp(quoted, b->job.id) == 0 ? 0 :
-	    refuse_unknown(b);
+	if (read_job(b, "SELECT payonce.batch_begin($1)") != 0)
+		return EXIT_CODE_FAILED;
+	if (quoted[0] != '\0' && strcmp(quoted, b->job.id) != 0)
+		return refuse_unknown(b);
+	return 0;
 }
 
 /* With this set first, most new rows are written only once. */
 static int
 announce_price(struct batch *b)
 {
-	return !b->job.is_half_price ? 0 : execute(b->cli, "SELECT "
-	    "payonce.batch_half_price($1, NULL, true)", 1,
+	if (!b->job.is_half_price)
+		return 0;
+	return db_execute(b->cli,
+	    "SELECT payonce.batch_half_price($1, NULL, true)", 1,
 	    (const char *[]){ b->job.id });
 }
 
 static int
 end_job(struct batch *b, bool is_detached)
 {
-	const struct prompt	*p = &b->prompt;
+	const struct prompt *p = &b->prompt;
 
 	if (!is_detached && collect_begin(b) != 0)
 		return EXIT_CODE_FAILED;
-	return execute(b->cli, "SELECT payonce.batch_expect($1, $2, nullif($3, "
-	    "'')::json), payonce.batch_end($1), "
+	return db_execute(b->cli, "SELECT payonce.batch_expect($1, $2, "
+	    "nullif($3, '')::json), payonce.batch_end($1), "
 	    "payonce.batch_half_price($1, $4, $5)", 5,
-	    (const char *[]){ b->job.id, p->text != NULL ? "true" : "false",
-	    buf_text(&p->schema), b->kind, b->job.is_half_price ? "true" :
-	    "false" });
+	    (const char *[]){ b->job.id, bool_text(p->text != NULL),
+	    buf_text(&p->schema), b->kind, bool_text(b->job.is_half_price) });
 }
 
 /* Names the vendor batches that have only rows which this run has replaced. */
 static void
 report_replaced(struct batch *b, FILE *out)
 {
-	PGresult	*res = db_query(b->cli, "SELECT s.carrier "
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT s.carrier "
 	    "FROM payonce.vendor_batch_status s JOIN payonce.vendor_batch v "
 	    "USING (carrier) WHERE s.is_open AND s.job_id = $1 AND s.status = "
 	    "'SUBMITTED' AND s.cancel_requested_at IS NULL AND NOT EXISTS "
 	    "(SELECT FROM payonce.batch_task t WHERE t.task_id = ANY (v.tasks) "
 	    "AND t.line IS NOT NULL) ORDER BY 1", 1,
 	    (const char *[]){ b->job.id });
-	char		*command = advice_command(b->cli);
+	SCOPED_TEXT char *command = advice_command(b->cli);
 
 	if (PQntuples(res) > 0)
 		(void)fputs("Rows that are no longer in this batch are already "
 		    "at the vendor, which bills those that it runs.  To stop "
 		    "them, which costs nothing:\n", out);
-	for (int i = 0; command != NULL && i < PQntuples(res); i++)
+	for (int i = 0; i < PQntuples(res); i++)
 		(void)fprintf(out, "    %s cancel %s\n", command,
 		    db_text(res, i, "carrier"));
-	mem_free(command);
-	PQclear(res);
 }
 
 /*
@@ -257,53 +251,74 @@ list_retries(struct batch *b, struct options *o)
 
 /* After an error the transaction is rolled back when the connection closes. */
 static int
+commit_order(struct batch *b, struct options *o)
+{
+	if (db_execute(b->cli, "BEGIN", 0, NULL) != 0)
+		return EXIT_CODE_FAILED;
+	if (begin_job(b) != 0 || folder_record_save(b) != 0)
+		return EXIT_CODE_FAILED;
+	if (server_resume(b) != 0 || announce_price(b) != 0)
+		return EXIT_CODE_FAILED;
+	if (chunks_send(b, add_chunk, NULL) != 0 || match_commit(b) != 0)
+		return EXIT_CODE_FAILED;
+	if (end_job(b, o->is_detached) != 0 || early_stop_begin(b) != 0)
+		return EXIT_CODE_FAILED;
+	if (limit_set(b) != 0 || list_retries(b, o) != 0)
+		return EXIT_CODE_FAILED;
+	return db_execute(b->cli, "COMMIT", 0, NULL);
+}
+
+static int
 enqueue(struct batch *b, struct options *o)
 {
-	if (output_create(b) != 0 ||
-	    attach_store(b->cli, &b->request.attachments) != 0 ||
-	    execute(b->cli, "BEGIN", 0, NULL) != 0 ||
-	    begin_job(b) != 0 || folder_record_save(b) != 0 ||
-	    server_resume(b) != 0 || announce_price(b) != 0 ||
-	    chunks_send(b, add_chunk, NULL) != 0 || match_commit(b) != 0 ||
-	    end_job(b, o->is_detached) != 0 || early_stop_begin(b) != 0 ||
-	    limit_set(b) != 0 || list_retries(b, o) != 0 ||
-	    execute(b->cli, "COMMIT", 0, NULL) != 0)
+	if (output_create(b) != 0)
 		return EXIT_CODE_FAILED;
-	(void)fprintf(b->cli->is_json ? stderr :
-	    stdout, "job     %s\n", b->job.id);
-	report_replaced(b, b->cli->is_json ? stderr : stdout);
-	return output_mark(b) != 0 ? EXIT_CODE_FAILED :
-	    folder_record_confirm(b);
+	if (attach_store(b->cli, &b->request.attachments) != 0)
+		return EXIT_CODE_FAILED;
+	if (commit_order(b, o) != 0)
+		return EXIT_CODE_FAILED;
+	(void)fprintf(batch_text_stream(b), "job     %s\n", b->job.id);
+	report_replaced(b, batch_text_stream(b));
+	if (output_mark(b) != 0)
+		return EXIT_CODE_FAILED;
+	return folder_record_confirm(b);
+}
+
+static int
+request_rechecks(struct batch *b)
+{
+	return db_execute(b->cli, "SELECT payonce.request_job_rechecks($1)", 1,
+	    (const char *[]){ b->job.id });
 }
 
 /* Takes up the tasks of the last start.  A private batch's kind stays held. */
 static int
 resume(struct batch *b)
 {
-	const char	*params[] = { b->job.id,
-			    buf_text(&b->match.kept_lines) };
+	const char *params[] = { b->job.id, buf_text(&b->match.kept_lines) };
 
-	if (output_create(b) != 0 || execute(b->cli, "BEGIN", 0, NULL) != 0)
+	if (output_create(b) != 0 || db_execute(b->cli, "BEGIN", 0, NULL) != 0)
 		return EXIT_CODE_FAILED;
-	if (execute(b->cli, "SELECT payonce.batch_keep_rows($1, "
+	if (db_execute(b->cli, "SELECT payonce.batch_keep_rows($1, "
 	    "string_to_array($2, ',')::int[])", 2, params) != 0)
 		return EXIT_CODE_FAILED;
-	if (folder_record_save(b) != 0 || server_resume(b) != 0 ||
-	    collect_begin(b) != 0 || limit_set(b) != 0 ||
-	    execute(b->cli, "COMMIT", 0, NULL) != 0)
+	if (folder_record_save(b) != 0 || server_resume(b) != 0)
+		return EXIT_CODE_FAILED;
+	if (collect_begin(b) != 0 || limit_set(b) != 0)
+		return EXIT_CODE_FAILED;
+	if (db_execute(b->cli, "COMMIT", 0, NULL) != 0)
 		return EXIT_CODE_FAILED;
 	if (output_mark(b) != 0 || folder_record_confirm(b) != 0)
 		return EXIT_CODE_FAILED;
-	return execute(b->cli, "SELECT payonce.request_job_rechecks($1)", 1,
-	    params);
+	return request_rechecks(b);
 }
 
 static int
 print_order(const struct batch *b, const struct preview *p)
 {
 	if (b->cli->is_json) {
-		(void)printf("{\"job\":%s,\"rows\":%zu,", b->job.id[0] != '\0' ?
-		    b->job.id : "null", b->nrows);
+		(void)printf("{\"job\":%s,\"rows\":%zu,",
+		    text_filled_or(b->job.id, "null"), b->nrows);
 		quote_put_json(&p->added);
 		(void)printf(",\"waiting_tasks\":%lld,\"total_estimate\":",
 		    (long long)(p->all.tasks - p->added.tasks));
@@ -316,7 +331,7 @@ print_order(const struct batch *b, const struct preview *p)
 static int
 connect_kind(struct batch *b, struct options *o, bool is_real)
 {
-	int	 rc;
+	int rc;
 
 	/* A batch that an older release began may be one of pictures. */
 	o->real.wants_text = o->prompt != NULL &&
@@ -326,15 +341,20 @@ connect_kind(struct batch *b, struct options *o, bool is_real)
 	for (size_t i = 0; o->settings[i] != NULL; i++)
 		if (strncmp(o->settings[i], "model=", strlen("model=")) == 0)
 			o->real.rows_name_model = true;
-	rc = is_real ? instance_join_batch(b->cli, &o->real, b->job.key,
-	    b->folder.is_resumed ? b->out : NULL) : start_need_service(b->cli);
-	b->real = is_real ? &o->real : NULL;
-	if (rc == 0 && o->real.guest[0] != '\0' && (b->kind = o->kind =
-	    guest_kind(o->real.provider, o->real.guest)) == NULL)
-		rc = EXIT_CODE_FAILED;
-	if (rc == 0)
-		rc = db_open(b->cli);
-	return rc != 0 ? rc : prompt_load_rules(b);
+	if (is_real) {
+		rc = instance_join_batch(b->cli, &o->real, b->job.key,
+		    b->folder.is_resumed ? b->out : NULL);
+		b->real = &o->real;
+	} else {
+		rc = start_need_service(b->cli);
+	}
+	if (rc != 0)
+		return rc;
+	if (o->real.guest[0] != '\0')
+		b->kind = o->kind = guest_kind(o->real.provider, o->real.guest);
+	if ((rc = db_open(b->cli)) != 0)
+		return rc;
+	return prompt_load_rules(b);
 }
 
 struct connection {
@@ -357,27 +377,28 @@ connect_once(struct batch *b, void *arg)
 static int
 prepare(struct batch *b, struct options *o, bool is_real)
 {
-	struct connection	 c = { .options = o, .is_real = is_real };
-	const bool		 needs_rules = o->prompt != NULL ||
-				    o->tokens > 0;
-	int			 rc = takes_parse(b);
+	struct connection c = { .options = o, .is_real = is_real };
+	const bool needs_rules = o->prompt != NULL || o->tokens > 0;
+	int rc;
 
-	if (rc == 0)
-		rc = read_request(b, o);
-	if (rc == 0)
-		rc = attach_init(b->cli, &b->request.attachments, b->path,
-		    o->files);
-	if (rc == 0)
-		rc = output_identify(b, o->dedupe);
-	if (rc == 0 && needs_rules)
-		rc = connect_once(b, &c);
-	if (rc == 0 && o->tokens > 0)
-		rc = settings_limit(b, o->tokens);
-	if (rc == 0)
-		rc = rows_read(b, connect_once, &c);
-	if (rc == 0)
-		rc = connect_once(b, &c);
-	return rc != 0 ? rc : check_endpoint(b);
+	if ((rc = takes_parse(b)) != 0)
+		return rc;
+	if ((rc = read_request(b, o)) != 0)
+		return rc;
+	rc = attach_init(b->cli, &b->request.attachments, b->path, o->files);
+	if (rc != 0)
+		return rc;
+	if ((rc = output_identify(b, o->dedupe)) != 0)
+		return rc;
+	if (needs_rules && (rc = connect_once(b, &c)) != 0)
+		return rc;
+	if (o->tokens > 0 && (rc = settings_limit(b, o->tokens)) != 0)
+		return rc;
+	if ((rc = rows_read(b, connect_once, &c)) != 0)
+		return rc;
+	if ((rc = connect_once(b, &c)) != 0)
+		return rc;
+	return check_endpoint(b);
 }
 
 static int
@@ -392,15 +413,32 @@ collect_only(struct batch *b, const struct options *o, const struct preview *p)
 	return legacy_rows_refuse(b);
 }
 
+/* Asks the user, and orders the rows.  A dry run only lists its retries. */
+static int
+order(struct batch *b, struct options *o, const struct preview *p)
+{
+	if (o->order.is_dry)
+		return list_retries(b, o);
+	if (p->added.tasks > 0 && !o->order.is_yes && !input_confirm(b->cli))
+		return EXIT_CODE_FAILED;
+	if (enqueue(b, o) != 0)
+		return EXIT_CODE_FAILED;
+	if (b->real != NULL)
+		start_remember(&o->real, &o->start);
+	return request_rechecks(b);
+}
+
 static int
 run(struct batch *b, struct options *o, bool is_real)
 {
-	struct preview	 q = { .buys_again = o->is_retry ||
-			    b->retries_parked };
-	int		 rc;
+	struct preview q = { .buys_again = o->is_retry || b->retries_parked };
+	int rc;
 
-	if ((rc = prepare(b, o, is_real)) != 0 || (rc = plan(b, &q)) != 0 ||
-	    (rc = savings_begin(b)) != 0)
+	if ((rc = prepare(b, o, is_real)) != 0)
+		return rc;
+	if ((rc = plan(b, &q)) != 0)
+		return rc;
+	if ((rc = savings_begin(b)) != 0)
 		return rc;
 	if (wait_is_interrupted())
 		return EXIT_CODE_FAILED;
@@ -408,16 +446,7 @@ run(struct batch *b, struct options *o, bool is_real)
 		return collect_only(b, o, &q);
 	if (q.added.tasks > 0)
 		choosers_warn(b);
-	if (!o->order.is_dry && ((q.added.tasks > 0 && !o->order.is_yes &&
-	    !input_confirm(b->cli)) || enqueue(b, o) != 0))
-		return EXIT_CODE_FAILED;
-	if (o->order.is_dry && list_retries(b, o) != 0)
-		return EXIT_CODE_FAILED;
-	if (!o->order.is_dry && is_real)
-		start_remember(&o->real, &o->start);
-	if (!o->order.is_dry && execute(b->cli, "SELECT "
-	    "payonce.request_job_rechecks($1)", 1,
-	    (const char *[]){ b->job.id }) != 0)
+	if (order(b, o, &q) != 0)
 		return EXIT_CODE_FAILED;
 	if (o->failed != NULL && (rc = retry_ids(b->cli,
 	    db_text(o->failed, 0, "ids"), &o->order)) != 0)
@@ -425,7 +454,7 @@ run(struct batch *b, struct options *o, bool is_real)
 	if (o->parked != NULL &&
 	    (rc = parked_retry(b->cli, o->parked, &(struct retry_options){
 	    o->order.actor, "batch --retry-parked", o->order.is_yes,
-	    o->order.is_dry }, b->cli->is_json ? stderr : stdout)) != 0)
+	    o->order.is_dry }, batch_text_stream(b))) != 0)
 		return rc;
 	if (o->order.is_dry || o->is_detached)
 		return print_order(b, &q);
@@ -458,9 +487,9 @@ check_choices(struct batch *b)
 int
 cmd_batch(struct cli *cli, int argc, char **argv)
 {
-	struct batch	 b = { .cli = cli };
-	struct options	 o = { .order.actor = cli_who() };
-	bool		 is_real = false;
+	struct batch b = { .cli = cli };
+	struct options o = { .order.actor = cli_who() };
+	bool is_real = false;
 	const struct opt opts[] = {
 		OPT("out", "DIR", &b.out, NULL),
 		OPT_FLAG("real-money", &is_real,
@@ -546,13 +575,14 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		OPT("new-address", "A", &b.job.new_address,
 		    "at a new base URL: replay the answers, or buy",
 		    OPT_UNSTORED) };
-	const size_t	 nopts = sizeof(opts) / sizeof(*opts);
-	int		 rc;
+	const size_t nopts = countof(opts);
+	int rc;
 
 	if (!opts_scan(argc, argv, opts, nopts))
 		return EXIT_CODE_FAILED;
-	if ((rc = command_line_recall(cli, opts, nopts)) != 0 ||
-	    (rc = suggest_batch(cli)) != 0)
+	if ((rc = command_line_recall(cli, opts, nopts)) != 0)
+		return rc;
+	if ((rc = suggest_batch(cli)) != 0)
 		return rc;
 	if ((rc = opts_apply(cli, argv, opts, nopts, 2, 2)) < 0)
 		return opts_status(rc);
@@ -585,8 +615,9 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 	o.real.max_spend = b.job.max_spend;
 	o.start.out = b.out;
 	o.start.has_dedupe = o.dedupe != NULL;
-	if (is_real && ((rc = needs_proc(cli)) != 0 ||
-	    (rc = start_batch(cli, &o.real, &o.start)) != 0))
+	if (is_real && (rc = needs_proc(cli)) != 0)
+		return rc;
+	if (is_real && (rc = start_batch(cli, &o.real, &o.start)) != 0)
 		return rc;
 	b.kind = o.real.provider;
 	b.model = o.real.model;

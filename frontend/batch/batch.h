@@ -6,6 +6,7 @@
 #ifndef PAYONCE_CLI_BATCH_H
 #define PAYONCE_CLI_BATCH_H
 
+#include "common/process/exitcodes.h"
 #include "frontend/batch/folder/folder.h"
 #include "frontend/batch/job/job.h"
 #include "frontend/batch/match/match.h"
@@ -34,5 +35,20 @@ struct batch {
 	struct batch_folder	 folder;
 	struct batch_terminal	 terminal;
 };
+
+/* Where sentences go.  With --json, stdout has only the result. */
+static inline FILE *
+batch_text_stream(const struct batch *b)
+{
+	return b->cli->is_json ? stderr : stdout;
+}
+
+/* Reports a text that has outgrown its buffer's cap. */
+static inline int
+batch_fail_memory(const struct batch *b)
+{
+	cli_fail(b->cli, NULL, "out of memory");
+	return EXIT_CODE_FAILED;
+}
 
 #endif
