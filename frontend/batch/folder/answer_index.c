@@ -20,6 +20,8 @@
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/batch/batch.h"
 #include "frontend/lib/sheet/sheet.h"
 
@@ -86,30 +88,31 @@ compare_tasks(const void *a, const void *b)
 static bool
 load_index(struct answer_index *k)
 {
-	FILE		*file = output_open_file(k->output->dir, INDEX,
-			    O_RDONLY);
-	char		 line[64];
-	struct listed	 e;
-	bool		 is_ok;
+	SCOPED_FILE FILE *file =
+	    output_open_file(k->output->dir, INDEX, O_RDONLY);
+	char line[64];
+	struct listed e;
 
 	if (file == NULL)
 		return errno == ENOENT;
-	is_ok = fseeko(file, k->loaded, SEEK_SET) == 0;
-	while (is_ok && fgets(line, sizeof(line), file) != NULL) {
-		char	*rest = line, *hash = strsep(&rest, " ");
-		char	*task = strsep(&rest, ".");
+	if (fseeko(file, k->loaded, SEEK_SET) != 0)
+		return false;
+	while (fgets(line, sizeof(line), file) != NULL) {
+		char *rest = line, *hash = strsep(&rest, " ");
+		char *task = strsep(&rest, ".");
 
 		/* An interrupted write leaves a line without its period. */
 		if (rest != NULL &&
 		    num_parse_i64(hash, 0, INT64_MAX, &e.hash) == 0 &&
 		    num_parse_i64(task, -INT64_MAX, INT64_MAX, &e.task) == 0)
-			is_ok = buf_put(&k->index, &e, sizeof(e)) == 0;
+			buf_put(&k->index, &e, sizeof(e));
 	}
 	k->loaded = ftello(file);
 	if (buf_left(&k->index) > 0)
 		qsort(k->index.data, buf_left(&k->index) / sizeof(e), sizeof(e),
 		    compare_entries);
-	return fclose(file) == 0 && is_ok;
+	return fclose(scope_take_file(&file)) == 0 &&
+	    buf_status(&k->index) == 0;
 }
 
 /* Identical lines have several entries; returns their number. */
@@ -146,17 +149,19 @@ put_entry(FILE *to, int64_t hash, int64_t task)
 static bool
 append(struct answer_index *k, const char *text, size_t len)
 {
-	FILE	*file;
-	bool	 is_ok;
-
 	if (len == 0)
 		return true;
-	if ((file = output_open_file(k->output->dir, INDEX, O_WRONLY |
-	    O_APPEND | O_CREAT)) == NULL)
+
+	SCOPED_FILE FILE *file = output_open_file(k->output->dir, INDEX,
+	    O_WRONLY | O_APPEND | O_CREAT);
+
+	if (file == NULL)
 		return false;
-	is_ok = putc('\n', file) != EOF && fwrite(text, len, 1, file) == 1 &&
-	    fflush(file) == 0 && fsync(fileno(file)) == 0;
-	return fclose(file) == 0 && is_ok;
+	if (putc('\n', file) == EOF || fwrite(text, len, 1, file) != 1)
+		return false;
+	if (fflush(file) != 0 || fsync(fileno(file)) != 0)
+		return false;
+	return fclose(scope_take_file(&file)) == 0;
 }
 
 enum { NAME, LINE, STATUS, FILES, COST, CURRENCY, ERROR, TASK, RESULT_COLUMNS };
@@ -175,13 +180,15 @@ open_results(const struct answer_index *k, struct sheet *s)
 static int64_t
 listed_task(const struct sheet *s)
 {
-	int64_t	 task;
+	int64_t task;
 
 	if (num_parse_i64(s->cells[TASK], 1, INT64_MAX, &task) != 0)
 		return 0;
-	return fill_is_listed("succeeded", s->cells[STATUS]) ? task :
-	    fill_is_listed("truncated,refused,invalid,empty",
-	    s->cells[STATUS]) ? -task : 0;
+	if (fill_is_listed("succeeded", s->cells[STATUS]))
+		return task;
+	if (fill_is_listed("truncated,refused,invalid,empty", s->cells[STATUS]))
+		return -task;
+	return 0;
 }
 
 /*
@@ -191,32 +198,33 @@ listed_task(const struct sheet *s)
 static bool
 index_earlier(struct answer_index *k, FILE *listing)
 {
-	const struct batch	*b = k->output->batch;
-	struct stat		 answers, results;
-	struct sheet		 s;
-	char			*line = NULL, *text = NULL;
-	size_t			 cap = 0, size = 0;
-	ssize_t			 len;
-	FILE			*to;
-	bool			 is_paired, is_ok;
+	const struct batch *b = k->output->batch;
+	struct stat answers, results;
+	SCOPED(sheet_close) struct sheet s = {};
+	SCOPED_LINE char *line = NULL;
+	SCOPED_LINE char *text = NULL;
+	size_t cap = 0, size = 0;
 
 	if (!b->folder.is_resumed || fstat(fileno(listing), &answers) != 0 ||
 	    fstatat(k->output->dir, "results.csv", &results, 0) != 0 ||
 	    answers.st_mtime > results.st_mtime + COPY_S)
 		return true;
-	if ((to = open_memstream(&text, &size)) == NULL)
+
+	SCOPED_FILE FILE *to = open_memstream(&text, &size);
+
+	if (to == NULL)
 		return false;
-	is_paired = open_results(k, &s);
-	while (is_paired && (len = getline(&line, &cap, listing)) > 0)
-		if ((is_paired = sheet_next(&s) == 1))
-			put_entry(to, answer_index_hash(b, line, (size_t)len),
-			    listed_task(&s));
-	is_paired = is_paired && sheet_next(&s) == 0;
-	is_ok = fclose(to) == 0 && (!is_paired || append(k, text, size));
-	sheet_close(&s);
-	free(line);
-	free(text);
-	return is_ok;
+	if (!open_results(k, &s))
+		return true;
+	for (ssize_t len; (len = getline(&line, &cap, listing)) > 0;) {
+		if (sheet_next(&s) != 1)
+			return true;
+		put_entry(to, answer_index_hash(b, line, (size_t)len),
+		    listed_task(&s));
+	}
+	if (sheet_next(&s) != 0)
+		return true;
+	return fflush(to) == 0 && append(k, text, size);
 }
 
 /* Earlier releases listed a task's files only in results.csv. */
@@ -224,38 +232,41 @@ bool
 answer_index_list_files(const struct answer_index *k,
     struct file_index *contents)
 {
-	struct sheet	 s;
-	const bool	 is_open = open_results(k, &s);
-	bool		 is_ok = true;
+	SCOPED(sheet_close) struct sheet s = {};
 
-	/* A cell that a spreadsheet would evaluate has a leading apostrophe. */
-	while (k->output->batch->folder.is_resumed && is_open && is_ok &&
-	    sheet_next(&s) == 1)
-		if (listed_task(&s) > 0 && s.cells[FILES][0] != '\0')
-			is_ok = file_index_inherit(contents, listed_task(&s),
-			    s.cells[FILES] + (s.cells[FILES][0] == '\'' &&
-			    strchr("=+-@", s.cells[FILES][1]) != NULL));
-	sheet_close(&s);
-	return is_ok;
+	if (!open_results(k, &s) || !k->output->batch->folder.is_resumed)
+		return true;
+	while (sheet_next(&s) == 1) {
+		const char *files = s.cells[FILES];
+
+		if (listed_task(&s) <= 0 || files[0] == '\0')
+			continue;
+		/* A cell that a spreadsheet would evaluate has a guard. */
+		if (files[0] == '\'' && strchr("=+-@", files[1]) != NULL)
+			files++;
+		if (!file_index_inherit(contents, listed_task(&s), files))
+			return false;
+	}
+	return true;
 }
 
 int
 answer_index_open(struct output *o, struct answer_index **ret)
 {
-	struct answer_index	*k = *ret = mem_alloc(sizeof(*k));
-	FILE			*listing;
-	bool			 is_ok = true;
+	struct answer_index *k = *ret = mem_alloc(sizeof(*k));
 
-	if (k == NULL)
-		return output_fail(o->batch);
 	k->output = o;
 	buf_init(&k->index, SIZE_MAX / 4);
-	if (faccessat(o->dir, INDEX, F_OK, 0) != 0 &&
-	    (listing = output_open_file(o->dir, LISTING, O_RDONLY)) != NULL) {
-		is_ok = index_earlier(k, listing);
-		(void)fclose(listing);
+	if (faccessat(o->dir, INDEX, F_OK, 0) != 0) {
+		SCOPED_FILE FILE *listing =
+		    output_open_file(o->dir, LISTING, O_RDONLY);
+
+		if (listing != NULL && !index_earlier(k, listing))
+			return output_fail(o->batch);
 	}
-	return is_ok && load_index(k) ? 0 : output_fail(o->batch);
+	if (!load_index(k))
+		return output_fail(o->batch);
+	return 0;
 }
 
 void
@@ -273,15 +284,16 @@ answer_index_close(struct answer_index *k)
 static bool
 index_slots(struct answer_index *k)
 {
-	const struct batch	*b = k->output->batch;
-	const struct listed	*e = NULL;
-	char			*text = NULL;
-	size_t			 size = 0, n;
-	FILE			*to = open_memstream(&text, &size);
-	bool			 is_ok;
+	const struct batch *b = k->output->batch;
+	const struct listed *e = NULL;
+	SCOPED_LINE char *text = NULL;
+	size_t size = 0, n;
+	SCOPED_FILE FILE *to = open_memstream(&text, &size);
 
-	for (size_t i = 0; to != NULL && i < b->nrows; i++) {
-		struct slot	*s = &b->slots[i];
+	if (to == NULL)
+		return false;
+	for (size_t i = 0; i < b->nrows; i++) {
+		struct slot *s = &b->slots[i];
 
 		if (s->len[ANSWERS_JSONL] == 0 || s->is_indexed)
 			continue;
@@ -292,9 +304,7 @@ index_slots(struct answer_index *k)
 		if (n == 0)
 			put_entry(to, s->hash, s->task);
 	}
-	is_ok = to != NULL && fclose(to) == 0 && append(k, text, size);
-	free(text);
-	return is_ok;
+	return fflush(to) == 0 && append(k, text, size);
 }
 
 static bool
@@ -308,15 +318,13 @@ has_task(const int64_t *tasks, size_t count, int64_t task)
 static bool
 is_covered(const struct answer_index *k, FILE *listing)
 {
-	const struct batch	*b = k->output->batch;
-	int64_t			*tasks = mem_array(b->nrows, sizeof(*tasks));
-	const struct listed	*e = NULL;
-	char			*line = NULL;
-	size_t			 cap = 0, n = 1;
-	ssize_t			 len;
+	const struct batch *b = k->output->batch;
+	int64_t *tasks = mem_array(b->nrows, sizeof(*tasks));
+	const struct listed *e = NULL;
+	SCOPED_LINE char *line = NULL;
+	size_t cap = 0, n = 1;
+	ssize_t len;
 
-	if (tasks == NULL)
-		return false;
 	for (size_t i = 0; i < b->nrows; i++)
 		tasks[i] = b->slots[i].task;
 	qsort(tasks, b->nrows, sizeof(*tasks), compare_tasks);
@@ -326,7 +334,6 @@ is_covered(const struct answer_index *k, FILE *listing)
 		    e->task != 0 && !has_task(tasks, b->nrows, e->task) &&
 		    !has_task(tasks, b->nrows, llabs(e->task)); n--)
 			e++;
-	free(line);
 	mem_free(tasks);
 	return n > 0 && feof(listing);
 }
@@ -343,21 +350,31 @@ is_as_written(const struct answer_index *k, FILE *listing)
 	    st.st_mtim.tv_nsec == k->written.st_mtim.tv_nsec;
 }
 
+/* Whether answers.jsonl can be replaced without losing an answer. */
+static bool
+is_replaceable(struct answer_index *k)
+{
+	SCOPED_FILE FILE *listing =
+	    output_open_file(k->output->dir, LISTING, O_RDONLY);
+
+	if (listing == NULL)
+		return false;
+	if (is_as_written(k, listing))
+		return true;
+	return load_index(k) && is_covered(k, listing);
+}
+
 int
 answer_index_protect(struct answer_index *k)
 {
-	const struct output	*o = k->output;
-	FILE			*listing = output_open_file(o->dir, LISTING,
-				    O_RDONLY);
-	const bool		 is_safe = listing != NULL &&
-				    (is_as_written(k, listing) ||
-				    (load_index(k) && is_covered(k, listing)));
+	const struct output *o = k->output;
 
-	if (listing != NULL)
-		(void)fclose(listing);
-	return (is_safe || (output_set_aside(o, "answers.csv") &&
-	    output_set_aside(o, LISTING))) && index_slots(k) ? 0 :
-	    output_fail(o->batch);
+	if (!is_replaceable(k) && !(output_set_aside(o, "answers.csv") &&
+	    output_set_aside(o, LISTING)))
+		return output_fail(o->batch);
+	if (!index_slots(k))
+		return output_fail(o->batch);
+	return 0;
 }
 
 void
@@ -369,12 +386,12 @@ answer_index_note_written(struct answer_index *k)
 static struct copy *
 add_copy(struct answer_index *k, int64_t task)
 {
-	struct copy	*c = mem_alloc(sizeof(*c)), **node = NULL;
+	struct copy *c = mem_alloc(sizeof(*c));
 
-	if (c != NULL) {
-		*c = (struct copy){ .task = task, .at = -1 };
-		node = tsearch(c, &k->copies, compare_tasks);
-	}
+	*c = (struct copy){ .task = task, .at = -1 };
+
+	struct copy **node = tsearch(c, &k->copies, compare_tasks);
+
 	if (node == NULL || *node != c)
 		mem_free(c);
 	return node != NULL ? *node : NULL;
@@ -383,72 +400,76 @@ add_copy(struct answer_index *k, int64_t task)
 static bool
 search_listing(struct answer_index *k, int dir, const char *name)
 {
-	FILE			*file = output_open_file(dir, name, O_RDONLY);
-	const struct listed	*e = NULL;
-	struct copy		*c;
-	char			*line = NULL;
-	size_t			 cap = 0, n;
-	ssize_t			 len;
-	bool			 is_ok = true;
+	SCOPED_FILE FILE *file = output_open_file(dir, name, O_RDONLY);
+	SCOPED_LINE char *line = NULL;
+	size_t cap = 0;
 
-	while (is_ok && file != NULL &&
-	    (len = getline(&line, &cap, file)) > 0) {
-		const off_t	 at = ftello(k->lines);
-		bool		 is_new = false;
+	if (file == NULL)
+		return true;
+	for (ssize_t len; (len = getline(&line, &cap, file)) > 0;) {
+		const off_t at = ftello(k->lines);
+		const int64_t hash =
+		    answer_index_hash(k->output->batch, line, (size_t)len);
+		const struct listed *e = NULL;
+		bool is_new = false;
 
-		n = find_entries(k, answer_index_hash(k->output->batch, line,
-		    (size_t)len), &e);
 		/* The first of identical lines serves all their tasks. */
-		for (; is_ok && n > 0; n--, e++) {
-			if (e->task <= 0 ||
-			    !(is_ok = (c = add_copy(k, e->task)) != NULL) ||
-			    c->at != -1)
+		for (size_t n = find_entries(k, hash, &e); n > 0; n--, e++) {
+			if (e->task <= 0)
 				continue;
-			c->at = at;
-			is_new = true;
+
+			struct copy *c = add_copy(k, e->task);
+
+			if (c == NULL)
+				return false;
+			if (c->at == -1) {
+				c->at = at;
+				is_new = true;
+			}
 		}
 		if (is_new)
 			(void)fprintf(k->lines, "%.*s\n",
 			    (int)strcspn(line, "\n"), line);
 	}
-	if (file != NULL)
-		(void)fclose(file);
-	free(line);
-	return is_ok;
+	return true;
 }
 
 static bool
 search(struct answer_index *k)
 {
-	char		 path[PATH_MAX];
-	DIR		*dir;
-	struct dirent	*e;
-	bool		 is_ok = (k->lines = tmpfile()) != NULL &&
-			    search_listing(k, k->output->dir, LISTING);
+	char path[PATH_MAX];
 
+	if ((k->lines = tmpfile()) == NULL)
+		return false;
+	if (!search_listing(k, k->output->dir, LISTING))
+		return false;
 	(void)snprintf(path, sizeof(path), "%s/replaced",
 	    k->output->batch->out);
-	if ((dir = opendir(path)) == NULL)
-		return is_ok;
-	while (is_ok && (e = readdir(dir)) != NULL)
-		if (fnmatch("*-" LISTING, e->d_name, 0) == 0)
-			is_ok = search_listing(k, dirfd(dir), e->d_name);
-	(void)closedir(dir);
-	return is_ok;
+
+	SCOPED(output_close_dir) DIR *dir = opendir(path);
+
+	for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;)
+		if (fnmatch("*-" LISTING, e->d_name, 0) == 0 &&
+		    !search_listing(k, dirfd(dir), e->d_name))
+			return false;
+	return true;
 }
 
 int
 answer_index_find(struct answer_index *k, int64_t task, char **ret_line)
 {
-	struct copy	**node;
-	size_t		  cap = 0;
+	size_t cap = 0;
 
 	*ret_line = NULL;
 	if (k->lines == NULL && !search(k))
 		return output_fail(k->output->batch);
-	if ((node = tfind(&task, &k->copies, compare_tasks)) == NULL)
+
+	struct copy **node = tfind(&task, &k->copies, compare_tasks);
+
+	if (node == NULL || (*node)->at == -1)
 		return 0;
-	return (*node)->at == -1 || (fseeko(k->lines, (*node)->at,
-	    SEEK_SET) == 0 && getline(ret_line, &cap, k->lines) > 0) ? 0 :
-	    output_fail(k->output->batch);
+	if (fseeko(k->lines, (*node)->at, SEEK_SET) != 0 ||
+	    getline(ret_line, &cap, k->lines) <= 0)
+		return output_fail(k->output->batch);
+	return 0;
 }

@@ -1,21 +1,29 @@
 /*
  * answers.c - a row of answers.csv and answers.jsonl: its cells and its answer.
  */
+#include <sys/param.h>
+
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "frontend/batch/batch.h"
+#include "common/choice.h"
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "common/text.h"
+#include "frontend/lib/command/json_text.h"
 #include "frontend/lib/sheet/sheet.h"
 
 /* The members that only answers.jsonl has, and only where they apply. */
 static const char *const	extras[] = { "embedding", "error", "response" };
 
-enum { EXTRAS = sizeof(extras) / sizeof(extras[0]), SHOWN_MAX = 200,
-    SHOWN_FIELDS = 8, SHOWN_INPUTS = 3 };
+enum { EXTRAS = countof(extras), SHOWN_MAX = 200, SHOWN_FIELDS = 8,
+    SHOWN_INPUTS = 3 };
 
 static bool
 is_taken(const struct answers *a, size_t count, const char *title)
@@ -34,31 +42,29 @@ is_taken(const struct answers *a, size_t count, const char *title)
 static char *
 make_title(const struct answers *a, size_t count, const char *name)
 {
-	char	*title = mem_strdup(name);
+	char *title = mem_strdup(name);
 
-	for (int n = 2; title != NULL && is_taken(a, count, title); n++) {
+	for (int n = 2; is_taken(a, count, title); n++) {
 		mem_free(title);
 		title = mem_printf("%s_%d", name, n);
 	}
 	return title;
 }
 
-int
+void
 answers_init(struct answers *a, struct batch *b)
 {
-	const struct prompt	*p = &b->prompt;
+	const struct prompt *p = &b->prompt;
 
-	*a = (struct answers){ .batch = b,
-	    .count = p->nfields > 0 ? p->nfields : 1,
+	*a = (struct answers){ .batch = b, .count = MAX(p->nfields, 1),
 	    .has_text = prompt_expects_answers(b),
 	    .has_files = chain_is_media(b) };
-	for (size_t i = 0; i < a->count + EXTRAS; i++)
-		if ((a->titles[i] = make_title(a, i, i >= a->count ?
-		    extras[i - a->count] : p->nfields > 0 ? p->fields[i] :
-		    "answer")) == NULL)
-			return PO_ENOMEM;
-	return (a->file_title = make_title(a, a->count, "file")) != NULL ? 0 :
-	    PO_ENOMEM;
+	for (size_t i = 0; i < a->count; i++)
+		a->titles[i] = make_title(a, i, p->nfields > 0 ? p->fields[i] :
+		    "answer");
+	for (size_t i = a->count; i < a->count + EXTRAS; i++)
+		a->titles[i] = make_title(a, i, extras[i - a->count]);
+	a->file_title = make_title(a, a->count, "file");
 }
 
 void
@@ -72,12 +78,16 @@ answers_done(struct answers *a)
 const char *
 answers_title(const struct answers *a, size_t n)
 {
-	const size_t	 own = a->batch->sheet.ncolumns;
-	const size_t	 end = own + (a->has_text ? a->count : 0);
+	const size_t own = a->batch->sheet.ncolumns;
+	const size_t end = own + (a->has_text ? a->count : 0);
 
-	return n < own ? a->batch->sheet.columns[n] : n < end ?
-	    a->titles[n - own] :
-	    n == end && a->has_files ? a->file_title : NULL;
+	if (n < own)
+		return a->batch->sheet.columns[n];
+	if (n < end)
+		return a->titles[n - own];
+	if (n == end && a->has_files)
+		return a->file_title;
+	return NULL;
 }
 
 /* A sheet with semicolons comes from a spreadsheet that expects them. */
@@ -101,42 +111,63 @@ answers_put_header(const struct answers *a, struct buf *csv)
 static struct jtext
 field_value(const struct answers *a, struct jtext value, size_t i)
 {
-	const struct prompt	*p = &a->batch->prompt;
+	const struct prompt *p = &a->batch->prompt;
 
-	return p->nfields > 0 ? jtext_child(value, p->fields[i]) : value;
+	if (p->nfields == 0)
+		return value;
+	return jtext_child(value, p->fields[i]);
 }
 
-/* *ret stays NULL for an empty cell. */
-static int
-cell_text(struct jtext v, char **ret)
+/* NULL for an empty cell.  The caller frees it. */
+static char *
+cell_text(struct jtext v)
 {
-	return v.len == 0 || jtext_type(v) == JTEXT_NULL ? 0 :
-	    jtext_dup_text(v, ret);
+	if (v.len == 0 || jtext_type(v) == JTEXT_NULL)
+		return NULL;
+	return json_text_dup(v);
 }
 
-static int
-put_member(struct buf *jsonl, const char *name, struct jtext v)
+/* An absent value becomes null. */
+static void
+copy_value(struct buf *out, const char *name, struct jtext v)
 {
-	return fill_prefix(jsonl, name) != 0 ? PO_ENOMEM : v.len == 0 ?
-	    buf_puts(jsonl, "null") : buf_put(jsonl, v.at, v.len);
+	jout_raw(out, name, text_if(v.len == 0, "null"));
+	buf_put(out, v.at, v.len);
 }
 
 static int
 put_extras(const struct answers *a, const PGresult *res, int row,
     struct buf *jsonl)
 {
-	int	 rc = 0;
+	for (size_t i = 0; i < EXTRAS; i++) {
+		const char *text = db_text(res, row, extras[i]);
+		const char *title = a->titles[a->count + i];
 
-	for (size_t i = 0; rc == 0 && i < EXTRAS; i++) {
-		const char	*text = db_text(res, row, extras[i]);
-
-		if (text == NULL ||
-		    (rc = fill_prefix(jsonl, a->titles[a->count + i])) != 0)
+		if (text == NULL)
 			continue;
-		rc = strcmp(extras[i], "error") == 0 ?
-		    text_put_json(jsonl, text, strlen(text)) :
-		    jtext_clean_saved(text, strlen(text), jsonl);
+		if (strcmp(extras[i], "error") == 0) {
+			jout_string(jsonl, title, text);
+			continue;
+		}
+		jout_raw(jsonl, title, "");
+
+		const int rc = jtext_clean_saved(text, strlen(text), jsonl);
+
+		if (rc != 0)
+			return rc;
 	}
+	return 0;
+}
+
+/* Appends a row of texts to csv, and frees them. */
+static int
+put_cells(const struct answers *a, char **cells, size_t count, struct buf *csv)
+{
+	const int rc = sheet_put_delimited(csv, (const char *const *)cells,
+	    count, delimiter(a));
+
+	for (size_t n = 0; n < count; n++)
+		mem_free(cells[n]);
 	return rc;
 }
 
@@ -144,58 +175,54 @@ static int
 put_lines(const struct answers *a, struct jtext own, struct jtext value,
     bool has_embedding, struct buf *csv, struct buf *jsonl)
 {
-	const struct batch	*b = a->batch;
-	char			*cells[ROW_FIELDS_MAX + ANSWERS_MAX] = { NULL };
-	struct jtext_iter	 it;
-	struct jtext		 v;
-	size_t			 n = 0;
-	int			 rc = buf_putc(jsonl, '{');
+	const struct batch_sheet *sheet = &a->batch->sheet;
+	char *cells[ROW_FIELDS_MAX + ANSWERS_MAX] = {};
+	struct jtext_iter it;
+	struct jtext v;
 
 	jtext_iter_init(&it, own);
-	for (; rc == 0 && jtext_iter_next(&it, NULL, &v); n++)
-		if ((rc = cell_text(v, &cells[n])) == 0 &&
-		    b->sheet.columns[n][0] != '\0')
-			rc = put_member(jsonl, b->sheet.columns[n], v);
-	for (n = b->sheet.ncolumns; rc == 0 && n < b->sheet.ncolumns + a->count;
-	    n++) {
-		v = field_value(a, value, n - b->sheet.ncolumns);
-		if ((rc = cell_text(v, &cells[n])) == 0 && !has_embedding)
-			rc = put_member(jsonl, a->titles[n - b->sheet.ncolumns],
-			    v);
-		if (rc == 0 && jtext_type(v) == JTEXT_NUMBER &&
-		    delimiter(a) == ';' && strchr(cells[n], '.') != NULL)
-			*strchr(cells[n], '.') = ',';
+	for (size_t n = 0; jtext_iter_next(&it, NULL, &v); n++) {
+		cells[n] = cell_text(v);
+		if (sheet->columns[n][0] != '\0')
+			copy_value(jsonl, sheet->columns[n], v);
 	}
-	if (rc == 0)
-		rc = sheet_put_delimited(csv, (const char *const *)cells, n,
-		    delimiter(a));
-	for (n = 0; n < b->sheet.ncolumns + a->count; n++)
-		mem_free(cells[n]);
-	return rc;
+	for (size_t i = 0; i < a->count; i++) {
+		v = field_value(a, value, i);
+
+		char *cell = cells[sheet->ncolumns + i] = cell_text(v);
+
+		if (!has_embedding)
+			copy_value(jsonl, a->titles[i], v);
+		if (cell != NULL && jtext_type(v) == JTEXT_NUMBER &&
+		    delimiter(a) == ';' && strchr(cell, '.') != NULL)
+			*strchr(cell, '.') = ',';
+	}
+	return put_cells(a, cells, sheet->ncolumns + a->count, csv);
 }
 
 static int
 read_value(const PGresult *res, int row, struct buf *ret)
 {
-	const char	*text = db_text(res, row, "value");
+	const char *text = db_text(res, row, "value");
 
 	buf_init(ret, 4 * (size_t)INPUT_BYTES_MAX);
 	/* One that is too deep stays empty. */
-	return text == NULL || jtext_clean_saved(text, strlen(text), ret) !=
-	    PO_ENOMEM ? 0 : PO_ENOMEM;
+	if (text != NULL &&
+	    jtext_clean_saved(text, strlen(text), ret) == PO_ENOMEM)
+		return PO_ENOMEM;
+	return 0;
 }
 
 /* The columns of the sheet may have given the title another suffix. */
 static bool
 is_title_of(struct jtext key, const char *name)
 {
-	char	*text = NULL;
-	bool	 is = jtext_starts(key, name) &&
-		    jtext_dup_text(key, &text) == 0 &&
-		    fnmatch("_[0-9]*", text + strlen(name), 0) == 0;
+	if (!jtext_starts(key, name))
+		return false;
 
-	mem_free(text);
-	return is;
+	SCOPED_TEXT char *text = json_text_dup(key);
+
+	return fnmatch("_[0-9]*", text + strlen(name), 0) == 0;
 }
 
 /* The answer's members are the last ones of a line of answers.jsonl. */
@@ -222,28 +249,28 @@ kept_member(const struct answers *a, struct jtext line, const char *name)
 static int
 read_kept(const struct answers *a, struct jtext line, struct buf *value)
 {
-	const struct prompt	*p = &a->batch->prompt;
-	const struct jtext	 whole = kept_member(a, line, "answer");
-	int			 rc;
+	const struct prompt *p = &a->batch->prompt;
+	const struct jtext whole = kept_member(a, line, "answer");
 
 	buf_reset(value);
 	if (p->nfields == 0)
-		return whole.at != NULL ? buf_put(value, whole.at, whole.len) :
-		    0;
-	rc = buf_putc(value, '{');
-	for (size_t i = 0; rc == 0 && i < p->nfields; i++)
-		rc = put_member(value, p->fields[i], kept_member(a, line,
-		    p->fields[i]));
-	return rc != 0 ? rc : buf_putc(value, '}');
+		return buf_put(value, whole.at, whole.len);
+	jout_object(value, NULL);
+	for (size_t i = 0; i < p->nfields; i++)
+		copy_value(value, p->fields[i],
+		    kept_member(a, line, p->fields[i]));
+	jout_end_object(value);
+	return buf_status(value);
 }
 
 int
 answers_read_cells(const struct batch *b, const struct slot *slot, char **line,
     size_t *cap, struct jtext *ret)
 {
-	const ssize_t	 len = fseeko(b->sheet.cells, slot->cells_at,
-			    SEEK_SET) != 0 ? -1 :
-			    getline(line, cap, b->sheet.cells);
+	if (fseeko(b->sheet.cells, slot->cells_at, SEEK_SET) != 0)
+		return PO_EIO;
+
+	const ssize_t len = getline(line, cap, b->sheet.cells);
 
 	if (len <= 0)
 		return PO_EIO;
@@ -256,75 +283,75 @@ answers_put_row(const struct answers *a, const struct slot *slot,
     const PGresult *res, int row, const char *kept, struct buf *csv,
     struct buf *jsonl)
 {
-	struct buf	 value, earlier;
-	struct jtext	 embedding = { NULL, 0 }, own = { NULL, 0 };
-	char		*line = NULL;
-	size_t		 cap = 0;
-	int		 rc = read_value(res, row, &value);
+	SCOPED_BUF struct buf value = {};
+	SCOPED_BUF struct buf earlier = { .max = jsonl->max };
+	SCOPED_LINE char *line = NULL;
+	struct jtext embedding = {}, own = {};
+	size_t cap = 0;
+	int rc;
 
-	buf_init(&earlier, jsonl->max);
-	if (rc == 0 && kept != NULL &&
-	    (rc = jtext_clean_saved(kept, strlen(kept), &earlier)) == 0 &&
-	    (rc = read_kept(a, jtext_of(&earlier), &value)) == 0 &&
-	    buf_left(&value) == 0)
-		embedding = kept_member(a, jtext_of(&earlier), extras[0]);
-	if (rc == 0)
-		rc = answers_read_cells(a->batch, slot, &line, &cap, &own);
-	if (rc == 0)
-		rc = put_lines(a, own, jtext_of(&value), embedding.at != NULL ||
-		    db_text(res, row, "embedding") != NULL, csv, jsonl);
-	if (rc == 0 && embedding.at != NULL)
-		rc = put_member(jsonl, a->titles[a->count], embedding);
-	if (rc == 0 && (rc = put_extras(a, res, row, jsonl)) == 0)
-		rc = buf_puts(jsonl, "}\n");
-	free(line);
-	buf_done(&earlier);
-	buf_done(&value);
-	return rc;
+	if ((rc = read_value(res, row, &value)) != 0)
+		return rc;
+	if (kept != NULL) {
+		if ((rc = jtext_clean_saved(kept, strlen(kept), &earlier)) != 0)
+			return rc;
+		if ((rc = read_kept(a, jtext_of(&earlier), &value)) != 0)
+			return rc;
+		if (buf_left(&value) == 0)
+			embedding = kept_member(a, jtext_of(&earlier),
+			    extras[0]);
+	}
+	if ((rc = answers_read_cells(a->batch, slot, &line, &cap, &own)) != 0)
+		return rc;
+	jout_object(jsonl, NULL);
+	rc = put_lines(a, own, jtext_of(&value), embedding.at != NULL ||
+	    db_text(res, row, "embedding") != NULL, csv, jsonl);
+	if (rc != 0)
+		return rc;
+	if (embedding.at != NULL)
+		copy_value(jsonl, a->titles[a->count], embedding);
+	if ((rc = put_extras(a, res, row, jsonl)) != 0)
+		return rc;
+	jout_end_object(jsonl);
+	buf_putc(jsonl, '\n');
+	return buf_status(jsonl);
 }
 
 /* A later batch must not buy anything from an unusable row's file. */
 const char *
 answers_usable_files(const struct slot *slot, const char *names)
 {
-	return slot->task < 0 ? "" : names;
+	return text_if(slot->task >= 0, names);
 }
 
 /* A name that a spreadsheet would evaluate must stay a valid path. */
 void
 answers_file_cell(const char *names, char ret[NAME_MAX + 3])
 {
-	const int	 len = (int)strcspn(names, "|\n");
+	const int len = (int)strcspn(names, "|\n");
 
-	(void)snprintf(ret, NAME_MAX + 3, "%s%.*s", len > 0 &&
-	    strchr("=+@ ", *names) != NULL ? "./" : "", len, names);
+	(void)snprintf(ret, NAME_MAX + 3, "%s%.*s", text_if(len > 0 &&
+	    strchr("=+@ ", *names) != NULL, "./"), len, names);
 }
 
 static int
 put_own_cells(const struct answers *a, const struct slot *slot,
     const char *file, struct buf *csv)
 {
-	char			*cells[ROW_FIELDS_MAX + 1] = { NULL };
-	char			*line = NULL;
-	const size_t		 count = a->batch->sheet.ncolumns;
-	struct jtext_iter	 it;
-	struct jtext		 own = { "[]", 2 }, v;
-	size_t			 cap = 0;
-	int			 rc;
+	const size_t count = a->batch->sheet.ncolumns;
+	char *cells[ROW_FIELDS_MAX + 1] = {};
+	SCOPED_LINE char *line = NULL;
+	struct jtext_iter it;
+	struct jtext own, v;
+	size_t cap = 0;
 
-	rc = answers_read_cells(a->batch, slot, &line, &cap, &own);
+	if (answers_read_cells(a->batch, slot, &line, &cap, &own) != 0)
+		return PO_EIO;
 	jtext_iter_init(&it, own);
-	for (size_t n = 0; rc == 0 && jtext_iter_next(&it, NULL, &v); n++)
-		rc = cell_text(v, &cells[n]);
-	if (rc == 0 && (cells[count] = mem_strdup(file)) == NULL)
-		rc = PO_ENOMEM;
-	if (rc == 0)
-		rc = sheet_put_delimited(csv, (const char *const *)cells,
-		    count + 1, delimiter(a));
-	for (size_t n = 0; n <= count; n++)
-		mem_free(cells[n]);
-	free(line);
-	return rc;
+	for (size_t n = 0; jtext_iter_next(&it, NULL, &v); n++)
+		cells[n] = cell_text(v);
+	cells[count] = mem_strdup(file);
+	return put_cells(a, cells, count + 1, csv);
 }
 
 int
@@ -368,24 +395,22 @@ static void
 show_cell(const struct answers *a, struct jtext v, const char *otherwise,
     struct table *t)
 {
-	char	*text = NULL, *brief = NULL;
+	SCOPED_TEXT char *text = cell_text(v);
+	SCOPED_TEXT char *brief = NULL;
 
-	(void)cell_text(v, &text);
 	if (text != NULL || otherwise != NULL)
-		brief = term_fit(text != NULL ? text : otherwise, SHOWN_MAX,
+		brief = term_fit(text_or(text, otherwise), SHOWN_MAX,
 		    a->batch->cli->has_utf8);
 	table_cell(t, COLOUR_NONE, brief);
-	mem_free(brief);
-	mem_free(text);
 }
 
 static void
 show_inputs(const struct answers *a, const struct slot *slot, struct table *t)
 {
-	struct jtext_iter	 it;
-	struct jtext		 own = { "[]", 2 }, v;
-	char			*line = NULL;
-	size_t			 cap = 0;
+	struct jtext_iter it;
+	struct jtext own = { "[]", 2 }, v;
+	SCOPED_LINE char *line = NULL;
+	size_t cap = 0;
 
 	if (slot != NULL)
 		(void)answers_read_cells(a->batch, slot, &line, &cap, &own);
@@ -396,42 +421,41 @@ show_inputs(const struct answers *a, const struct slot *slot, struct table *t)
 		if (a->batch->sheet.is_input[n])
 			show_cell(a, v, NULL, t);
 	}
-	free(line);
 }
 
 static void
 show_row(const struct answers *a, const PGresult *res, int row, struct table *t)
 {
-	const char	*fault = db_text(res, row, "fault");
-	const char	*status = db_text(res, row, "status");
-	const char	*embedding = db_text(res, row, "embedding");
-	struct buf	 value;
+	const char *fault = db_text(res, row, "fault");
+	const char *status = db_text(res, row, "status");
+	const char *embedding = db_text(res, row, "embedding");
+	SCOPED_BUF struct buf value = {};
 
 	(void)read_value(res, row, &value);
 	table_cell(t, COLOUR_BOLD, db_text(res, row, "name"));
-	table_cell(t, fault != NULL ? COLOUR_RED : words_status_colour(status),
-	    fault != NULL ? fault : words_status(status));
+	if (fault != NULL)
+		table_cell(t, COLOUR_RED, fault);
+	else
+		table_cell(t, words_status_colour(status),
+		    words_status(status));
 	show_inputs(a, rows_find(a->batch, db_i64(res, row, "line", 0)), t);
 	for (size_t i = 0; i < a->count && i < SHOWN_FIELDS; i++)
 		show_cell(a, field_value(a, jtext_of(&value), i), embedding, t);
-	buf_done(&value);
 }
 
 void
 answers_show(const struct answers *a, const PGresult *res)
 {
-	struct table	*t = table_new();
-	char		*titles[SHOWN_INPUTS];
-	size_t		 count = 0;
+	struct table *t = table_new();
+	char *titles[SHOWN_INPUTS];
+	size_t count = 0;
 
 	table_column(t, "ROW", COLUMN_SHRINK);
 	table_column(t, "STATUS", 0);
 	for (size_t n = 0; n < a->batch->sheet.ncolumns; n++)
 		if (a->batch->sheet.is_input[n]) {
 			titles[count] = term_clean(a->batch->sheet.columns[n]);
-			table_column(t, titles[count] != NULL ? titles[count] :
-			    "", COLUMN_SHRINK);
-			count++;
+			table_column(t, titles[count++], COLUMN_SHRINK);
 		}
 	for (size_t i = 0; i < a->count && i < SHOWN_FIELDS; i++)
 		table_column(t, a->titles[i], COLUMN_SHRINK);

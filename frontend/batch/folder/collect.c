@@ -7,12 +7,16 @@
 #include <sys/file.h>
 
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/mono.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/sheet/chained_cells.h"
 #include "frontend/lib/sheet/sheet.h"
@@ -55,28 +59,60 @@ find_slot(const struct batch *b, const PGresult *res, int row)
 int
 collect_begin(struct batch *b)
 {
-	PGresult	*res = db_query(b->cli, "SELECT b.line, " JOB_ROWS
-			    " GROUP BY 1", 1, (const char *[]){ b->job.id });
-	struct slot	*s;
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT b.line, " JOB_ROWS
+	    " GROUP BY 1", 1, (const char *[]){ b->job.id });
 
-	for (int i = 0; i < PQntuples(res); i++)
-		if ((s = find_slot(b, res, i)) != NULL) {
-			s->digest = db_i64(res, i, "digest", 0);
-			s->is_member = true;
-			b->job.members++;
-		}
-	PQclear(res);
-	return res != NULL ? 0 : EXIT_CODE_FAILED;
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	for (int i = 0; i < PQntuples(res); i++) {
+		struct slot *s = find_slot(b, res, i);
+
+		if (s == NULL)
+			continue;
+		s->digest = db_i64(res, i, "digest", 0);
+		s->is_member = true;
+		b->job.members++;
+	}
+	return 0;
+}
+
+/* Two starts of one batch take turns in its directory. */
+#define SCOPED_LOCK	SCOPED(unlock_folder)
+
+static int
+lock_folder(const struct collector *c)
+{
+	(void)flock(c->output.dir, LOCK_EX);
+	return c->output.dir;
+}
+
+static void
+unlock_folder(const int *dir)
+{
+	(void)flock(*dir, LOCK_UN);
+}
+
+static int
+open_indexes(struct collector *c)
+{
+	SCOPED_LOCK const int lock = lock_folder(c);
+	struct output *o = &c->output;
+
+	if (answer_index_open(o, &c->kept) != 0)
+		return EXIT_CODE_FAILED;
+	if (!file_index_open(o, answer_index_hash(c->batch, "", 0),
+	    &o->contents))
+		return output_fail(c->batch);
+	if (!answer_index_list_files(c->kept, o->contents))
+		return output_fail(c->batch);
+	return edits_follow_rows(o);
 }
 
 int
 collect_open(struct batch *b, struct collector **ret)
 {
-	struct collector	*c = *ret = mem_alloc(sizeof(*c));
-	int			 rc;
+	struct collector *c = *ret = mem_alloc(sizeof(*c));
 
-	if (c == NULL)
-		return output_fail(b);
 	c->batch = b;
 	c->write_at = mono_now();
 	for (int i = 0; i < LISTINGS; i++)
@@ -84,24 +120,19 @@ collect_open(struct batch *b, struct collector **ret)
 	buf_init(&c->array, 16 * (size_t)POLL_ROWS);
 	if (output_open(&c->output, b) != 0)
 		return EXIT_CODE_FAILED;
-	(void)flock(c->output.dir, LOCK_EX);
-	rc = answer_index_open(&c->output, &c->kept);
-	if (rc == 0 && (!file_index_open(&c->output,
-	    answer_index_hash(b, "", 0), &c->output.contents) ||
-	    !answer_index_list_files(c->kept, c->output.contents)))
-		rc = output_fail(b);
-	if (rc == 0)
-		rc = edits_follow_rows(&c->output);
-	(void)flock(c->output.dir, LOCK_UN);
+
+	const int rc = open_indexes(c);
+
 	output_print_moves(b);
 	if (rc != 0)
 		return rc;
-	if (answers_init(&c->answers, b) != 0 || (c->spool = tmpfile()) == NULL)
+	answers_init(&c->answers, b);
+	if ((c->spool = tmpfile()) == NULL)
 		return output_fail(b);
-	(void)flock(c->output.dir, LOCK_EX);
-	rc = chained_cells_mark(&c->answers);
-	(void)flock(c->output.dir, LOCK_UN);
-	return rc;
+
+	SCOPED_LOCK const int lock = lock_folder(c);
+
+	return chained_cells_mark(&c->answers);
 }
 
 void
@@ -125,18 +156,15 @@ static PGresult *
 query_lines(struct collector *c, const char *sql, struct slot *const *slots,
     size_t count)
 {
-	struct batch	*b = c->batch;
-	const char	*params[] = { b->job.id, NULL,
-			    buf_left(&b->request.rules) > 0 ?
-			    buf_text(&b->request.rules) : NULL };
-	PGresult	*res;
-	int		 rc = 0;
+	struct batch *b = c->batch;
+	const char *params[] = { b->job.id, NULL,
+	    text_filled_or(buf_text(&b->request.rules), NULL) };
 
 	buf_reset(&c->array);
-	for (size_t i = 0; rc == 0 && i < count; i++)
-		rc = buf_printf(&c->array, "%c%u%s", i == 0 ? '{' : ',',
-		    slots[i]->line, i + 1 == count ? "}" : "");
-	if (rc != 0) {
+	for (size_t i = 0; i < count; i++)
+		buf_printf(&c->array, "%c%u%s", i == 0 ? '{' : ',',
+		    slots[i]->line, text_if(i + 1 == count, "}"));
+	if (buf_status(&c->array) != 0) {
 		(void)output_fail(b);
 		return NULL;
 	}
@@ -144,7 +172,10 @@ query_lines(struct collector *c, const char *sql, struct slot *const *slots,
 	/* A new batch has no statistics yet; each line must use the indexes. */
 	(void)strlcpy(b->cli->settings, "enable_seqscan=off jit=off "
 	    "enable_bitmapscan=off", sizeof(b->cli->settings));
-	res = db_query(b->cli, sql, sql == sql_batch_poll ? 2 : 3, params);
+
+	PGresult *res = db_query(b->cli, sql, sql == sql_batch_poll ? 2 : 3,
+	    params);
+
 	b->cli->settings[0] = '\0';
 	return res;
 }
@@ -163,22 +194,27 @@ static int
 put_result(struct collector *c, const struct slot *s, const PGresult *res,
     int i)
 {
-	const struct output	*o = &c->output;
-	const bool		 is_unsaved = o->error[0] != '\0';
-	const char		*fault = db_text(res, i, "fault");
-	const char		*error = db_text(res, i, "error");
-	const char		*cells[] = { db_text(res, i, "name"),
-	    db_text(res, i, "line"), is_unsaved ? "not copied" : o->is_purged ?
-	    "purged" : fault != NULL ? fault :
-	    words_status(db_text(res, i, "status")),
-	    buf_text(&o->files), db_text(res, i, "cost"),
-	    db_text(res, i, "currency"),
-	    is_unsaved ? o->error : error == NULL && s->is_misread ?
-	    "bought with misread cells; --redo-misread buys it again" : error,
+	const struct output *o = &c->output;
+	const char *status = text_or(db_text(res, i, "fault"),
+	    words_status(db_text(res, i, "status")));
+	const char *error = db_text(res, i, "error");
+
+	if (error == NULL && s->is_misread)
+		error = "bought with misread cells; --redo-misread buys it "
+		    "again";
+	if (o->error[0] != '\0') {
+		status = "not copied";
+		error = o->error;
+	} else if (o->is_purged) {
+		status = "purged";
+	}
+
+	const char *cells[] = { db_text(res, i, "name"),
+	    db_text(res, i, "line"), status, buf_text(&o->files),
+	    db_text(res, i, "cost"), db_text(res, i, "currency"), error,
 	    db_text(res, i, "task") };
 
-	return sheet_put_row(&c->lines[RESULTS_CSV], cells,
-	    sizeof(cells) / sizeof(cells[0]));
+	return sheet_put_row(&c->lines[RESULTS_CSV], cells, countof(cells));
 }
 
 static int
@@ -187,10 +223,13 @@ spool_row(struct collector *c, struct slot *s, const PGresult *res, int i,
 {
 	for (int n = 0; n < LISTINGS; n++)
 		buf_reset(&c->lines[n]);
-	if (put_result(c, s, res, i) != 0 || answers_put_row(&c->answers, s,
-	    res, i, kept, &c->lines[ANSWERS_CSV],
-	    &c->lines[ANSWERS_JSONL]) != 0 || buf_printf(&c->lines[FILE_NAMES],
-	    "%s\n", buf_text(&c->output.files)) != 0)
+	if (put_result(c, s, res, i) != 0)
+		return output_fail(c->batch);
+	if (answers_put_row(&c->answers, s, res, i, kept,
+	    &c->lines[ANSWERS_CSV], &c->lines[ANSWERS_JSONL]) != 0)
+		return output_fail(c->batch);
+	if (buf_printf(&c->lines[FILE_NAMES], "%s\n",
+	    buf_text(&c->output.files)) != 0)
 		return output_fail(c->batch);
 	s->hash = answer_index_hash(c->batch,
 	    buf_text(&c->lines[ANSWERS_JSONL]),
@@ -211,12 +250,11 @@ spool_row(struct collector *c, struct slot *s, const PGresult *res, int i,
 static int
 find_kept(struct collector *c, const PGresult *res, int i, char **ret_line)
 {
-	struct batch	*b = c->batch;
-	const char	*name = db_text(res, i, "name");
-	const int64_t	 task = db_i64(res, i, "task", 0);
-	const size_t	 len = strlen(b->folder.purged_names);
-	const int	 restored = file_index_restore(c->output.contents, task,
-			    name);
+	struct batch *b = c->batch;
+	const char *name = db_text(res, i, "name");
+	const int64_t task = db_i64(res, i, "task", 0);
+	const size_t len = strlen(b->folder.purged_names);
+	const int restored = file_index_restore(c->output.contents, task, name);
 
 	if (restored < 0)
 		return output_fail(b);
@@ -227,8 +265,8 @@ find_kept(struct collector *c, const PGresult *res, int i, char **ret_line)
 		c->output.is_purged = false;
 	else if (len + strlen(name) + 1 < sizeof(b->folder.purged_names))
 		(void)snprintf(b->folder.purged_names + len,
-		    sizeof(b->folder.purged_names) - len, "%s%s", len > 0 ?
-		    "," : "", name);
+		    sizeof(b->folder.purged_names) - len, "%s%s",
+		    text_if(len > 0, ","), name);
 	return 0;
 }
 
@@ -245,26 +283,25 @@ has_media(const struct output *o)
 static int
 take_row(struct collector *c, const PGresult *res, int i)
 {
-	struct batch	*b = c->batch;
-	struct slot	*s = find_slot(b, res, i);
-	const char	*error = c->output.error;
-	const bool	 is_unusable = db_text(res, i, "fault") != NULL;
-	char		*kept = NULL;
-	int		 rc;
+	struct batch *b = c->batch;
+	struct slot *s = find_slot(b, res, i);
+	const char *error = c->output.error;
+	const char *fault = db_text(res, i, "fault");
+	const bool is_unusable = fault != NULL;
+	const int64_t task = db_i64(res, i, "task", 0);
+	SCOPED_LINE char *kept = NULL;
 
 	/* The line may be another file's by now; collect_finish() says so. */
 	if (s == NULL || s->digest != db_i64(res, i, "digest", 0))
 		return 0;
-	if (output_save_row(&c->output, db_i64(res, i, "task", 0),
-	    db_text(res, i, "name"), db_text(res, i, "files")) != 0)
+	if (output_save_row(&c->output, task, db_text(res, i, "name"),
+	    db_text(res, i, "files")) != 0)
 		return EXIT_CODE_FAILED;
 	if (!c->output.is_purged && error[0] == '\0' &&
-	    !file_index_note(c->output.contents, db_i64(res, i, "task", 0)))
+	    !file_index_note(c->output.contents, task))
 		return output_fail(b);
-	if (c->output.is_purged && find_kept(c, res, i, &kept) != 0) {
-		free(kept);
+	if (c->output.is_purged && find_kept(c, res, i, &kept) != 0)
 		return EXIT_CODE_FAILED;
-	}
 	if (error[0] != '\0' && c->is_last && b->folder.unsaved++ == 0)
 		term_wrap(b->cli, stderr, "payonce batch: ", "  ", error);
 	if (c->output.linked_task != 0 && c->is_last && b->folder.linked++ == 0)
@@ -277,45 +314,48 @@ take_row(struct collector *c, const PGresult *res, int i)
 		b->folder.unusable++;
 	else if (s->is_final)
 		b->folder.succeeded++;
-	s->task = is_unusable ? -db_i64(res, i, "task", 0) : kept != NULL ||
-	    db_text(res, i, "value") != NULL ||
-	    db_text(res, i, "embedding") != NULL ? db_i64(res, i, "task", 0) :
-	    0;
+	if (is_unusable)
+		s->task = -task;
+	else if (kept != NULL || db_text(res, i, "value") != NULL ||
+	    db_text(res, i, "embedding") != NULL)
+		s->task = task;
+	else
+		s->task = 0;
 	c->answers.has_text |= s->task != 0;
 	c->answers.has_files |= has_media(&c->output) || (is_unusable &&
 	    strncmp(db_text(res, i, "error"), NO_PICTURE,
 	    strlen(NO_PICTURE)) == 0);
-	b->folder.has_truncated |= fill_is_listed("truncated", is_unusable ?
-	    db_text(res, i, "fault") : "");
-	rc = spool_row(c, s, res, i, kept);
-	free(kept);
-	return rc;
+	b->folder.has_truncated |= is_unusable &&
+	    fill_is_listed("truncated", fault);
+	return spool_row(c, s, res, i, kept);
 }
 
 static int
 take_due(struct collector *c)
 {
-	PGresult	*res;
-	int		 rc = 0;
-
 	if (c->ndue == 0)
 		return 0;
-	if ((res = read_lines(c)) == NULL)
+
+	SCOPED_ROWS PGresult *res = read_lines(c);
+
+	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	/* Two runs of one batch take turns. */
-	(void)flock(c->output.dir, LOCK_EX);
-	for (int i = 0; rc == 0 && i < PQntuples(res); i++)
-		rc = take_row(c, res, i);
-	(void)flock(c->output.dir, LOCK_UN);
-	PQclear(res);
-	return rc;
+
+	SCOPED_LOCK const int lock = lock_folder(c);
+
+	for (int i = 0; i < PQntuples(res); i++)
+		if (take_row(c, res, i) != 0)
+			return EXIT_CODE_FAILED;
+	return 0;
 }
 
 static int
 add_due(struct collector *c, struct slot *s)
 {
 	c->due[c->ndue++] = s;
-	return c->ndue == READ_ROWS ? take_due(c) : 0;
+	if (c->ndue < READ_ROWS)
+		return 0;
+	return take_due(c);
 }
 
 /* Reads a row's line from the spool into collector.lines. */
@@ -340,62 +380,70 @@ read_line(struct collector *c, const struct slot *s, enum listing n)
 static bool
 copy_line(struct collector *c, const struct slot *s, enum listing n, FILE *to)
 {
-	struct buf	*line = &c->lines[n];
+	struct buf *line = &c->lines[n];
 
-	return read_line(c, s, n) && (n != ANSWERS_CSV ||
-	    !c->answers.has_files || (read_line(c, s, FILE_NAMES) &&
-	    answers_add_file(&c->answers, s, buf_text(&c->lines[FILE_NAMES]),
-	    line) == 0)) && fwrite(buf_head(line), buf_left(line), 1, to) == 1;
+	if (!read_line(c, s, n))
+		return false;
+	if (n == ANSWERS_CSV && c->answers.has_files) {
+		if (!read_line(c, s, FILE_NAMES))
+			return false;
+		if (answers_add_file(&c->answers, s,
+		    buf_text(&c->lines[FILE_NAMES]), line) != 0)
+			return false;
+	}
+	return fwrite(buf_head(line), buf_left(line), 1, to) == 1;
 }
 
 static int
 write_listing(struct collector *c, enum listing n)
 {
-	const struct batch	*b = c->batch;
-	struct buf		*header = &c->lines[n];
-	FILE			*file = output_begin_listing(&c->output);
-	bool			 is_ok = true;
+	const struct batch *b = c->batch;
+	struct buf *header = &c->lines[n];
+	SCOPED_FILE FILE *file = output_begin_listing(&c->output);
 
 	if (file == NULL)
 		return output_fail(b);
 	buf_reset(header);
-	if (n == RESULTS_CSV)
-		is_ok = buf_puts(header, SHEET_BOM "name,line,status,file,cost,"
-		    "currency,error,task\r\n") == 0;
-	else if (n == ANSWERS_CSV)
-		is_ok = buf_puts(header, SHEET_BOM) == 0 &&
-		    answers_put_header(&c->answers, header) == 0;
-	is_ok = is_ok && fputs(buf_text(header), file) != EOF;
-	for (size_t i = 0; is_ok && i < b->nrows; i++)
-		if (b->slots[i].len[n] > 0)
-			is_ok = copy_line(c, &b->slots[i], n, file);
-	if (is_ok && fseeko(c->spool, c->spooled, SEEK_SET) == 0)
-		return output_end_listing(&c->output, file, names[n],
-		    n != RESULTS_CSV);
-	(void)output_fail(b);
-	(void)fclose(file);
-	return EXIT_CODE_FAILED;
+	if (n == RESULTS_CSV) {
+		buf_puts(header, SHEET_BOM "name,line,status,file,cost,"
+		    "currency,error,task\r\n");
+	} else if (n == ANSWERS_CSV) {
+		buf_puts(header, SHEET_BOM);
+		if (answers_put_header(&c->answers, header) != 0)
+			return output_fail(b);
+	}
+	if (fputs(buf_text(header), file) == EOF)
+		return output_fail(b);
+	for (const struct slot *s = b->slots; s < b->slots + b->nrows; s++)
+		if (s->len[n] > 0 && !copy_line(c, s, n, file))
+			return output_fail(b);
+	if (fseeko(c->spool, c->spooled, SEEK_SET) != 0)
+		return output_fail(b);
+	return output_end_listing(&c->output, scope_take_file(&file), names[n],
+	    n != RESULTS_CSV);
 }
 
 /* Long listings are rewritten less often. */
 static int
 write_answers(struct collector *c)
 {
-	const struct mono	 start = mono_now();
-	int			 rc;
+	const struct mono start = mono_now();
 
 	if (!c->answers.has_text || !c->is_dirty)
 		return 0;
-	(void)flock(c->output.dir, LOCK_EX);
-	if ((rc = answer_index_protect(c->kept)) == 0 &&
-	    (rc = write_listing(c, ANSWERS_CSV)) == 0 &&
-	    (rc = write_listing(c, ANSWERS_JSONL)) == 0)
-		answer_index_note_written(c->kept);
-	(void)flock(c->output.dir, LOCK_UN);
+
+	SCOPED_LOCK const int lock = lock_folder(c);
+
+	if (answer_index_protect(c->kept) != 0)
+		return EXIT_CODE_FAILED;
+	if (write_listing(c, ANSWERS_CSV) != 0 ||
+	    write_listing(c, ANSWERS_JSONL) != 0)
+		return EXIT_CODE_FAILED;
+	answer_index_note_written(c->kept);
 	c->is_dirty = false;
 	c->write_at = mono_add_ms(mono_now(),
 	    WRITE_FACTOR * mono_diff_ms(mono_now(), start));
-	return rc;
+	return 0;
 }
 
 struct round {
@@ -407,12 +455,14 @@ static int
 poll_chunk(struct collector *c, struct slot *const *slots, size_t count,
     struct round *r)
 {
-	PGresult	*res = query_lines(c, sql_batch_poll, slots, count);
-	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
+	SCOPED_ROWS PGresult *res =
+	    query_lines(c, sql_batch_poll, slots, count);
 
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
 	r->is_queued = true;
-	for (int i = 0; rc == 0 && i < PQntuples(res); i++) {
-		const int64_t	 seen = db_i64(res, i, "seen", 0);
+	for (int i = 0; i < PQntuples(res); i++) {
+		const int64_t seen = db_i64(res, i, "seen", 0);
 
 		r->is_queued &= db_bool(res, i, "is_queued");
 		if (db_bool(res, i, "is_busy")) {
@@ -420,50 +470,50 @@ poll_chunk(struct collector *c, struct slot *const *slots, size_t count,
 		} else if (slots[i]->seen != seen) {
 			slots[i]->seen = seen;
 			r->changed++;
-			rc = add_due(c, slots[i]);
+			if (add_due(c, slots[i]) != 0)
+				return EXIT_CODE_FAILED;
 		}
 	}
-	PQclear(res);
-	return rc;
+	return 0;
 }
 
 /* Rows mostly start in order, so a quick round ends where the queue begins. */
 int
 collect_rows(struct collector *c, bool is_thorough, bool *ret_is_idle)
 {
-	const struct batch	*b = c->batch;
-	struct slot		*chunk[POLL_ROWS];
-	struct round		 r = { .is_queued = false };
-	size_t			 i = 0;
-	int			 rc = 0;
+	const struct batch *b = c->batch;
+	struct slot *chunk[POLL_ROWS];
+	struct round r = { .is_queued = false };
+	size_t i = 0;
 
-	while (rc == 0 && i < b->nrows && (is_thorough || !r.is_queued)) {
-		size_t	 n = 0;
+	while (i < b->nrows && (is_thorough || !r.is_queued)) {
+		size_t n = 0;
 
 		for (; i < b->nrows && n < POLL_ROWS; i++)
 			if (b->slots[i].is_member && !b->slots[i].is_final)
 				chunk[n++] = &b->slots[i];
-		if (n > 0)
-			rc = poll_chunk(c, chunk, n, &r);
+		if (n > 0 && poll_chunk(c, chunk, n, &r) != 0)
+			return EXIT_CODE_FAILED;
 	}
 	*ret_is_idle = r.changed > 0 && r.busy == 0;
-	if (rc != 0 || (rc = take_due(c)) != 0)
-		return rc;
-	return r.busy == 0 || mono_diff_ms(mono_now(), c->write_at) >= 0 ?
-	    write_answers(c) : 0;
+	if (take_due(c) != 0)
+		return EXIT_CODE_FAILED;
+	if (r.busy > 0 && mono_diff_ms(mono_now(), c->write_at) < 0)
+		return 0;
+	return write_answers(c);
 }
 
 static int
 check_rows(const struct batch *b)
 {
-	PGresult	*res = db_query(b->cli, "SELECT " JOB_ROWS, 1,
-			    (const char *[]){ b->job.id });
-	int64_t		 digest;
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT " JOB_ROWS, 1,
+	    (const char *[]){ b->job.id });
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	digest = db_i64(res, 0, "digest", 0);
-	PQclear(res);
+
+	int64_t digest = db_i64(res, 0, "digest", 0);
+
 	for (size_t i = 0; i < b->nrows; i++)
 		digest -= b->slots[i].digest;
 	if (digest == 0)
@@ -501,24 +551,25 @@ show_take(struct collector *c, struct page *page, const PGresult *res, int i)
 static int
 show_due(struct collector *c, struct page *page)
 {
-	PGresult	*res = query_lines(c, sql_batch_page, c->due, c->ndue);
-	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
+	SCOPED_ROWS PGresult *res =
+	    query_lines(c, sql_batch_page, c->due, c->ndue);
 
-	for (int i = 0; rc == 0 && i < PQntuples(res); i++)
-		if (!show_take(c, page, res, i))
-			rc = output_fail(c->batch);
 	c->ndue = 0;
-	PQclear(res);
-	return rc;
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	for (int i = 0; i < PQntuples(res); i++)
+		if (!show_take(c, page, res, i))
+			return output_fail(c->batch);
+	return 0;
 }
 
 /* Leaves only the current takes in the directory, and writes the page. */
 static int
 write_takes(struct collector *c)
 {
-	struct batch	*b = c->batch;
-	struct page	*page;
-	int		 rc = 0;
+	struct batch *b = c->batch;
+	struct page *page;
+	int rc = 0;
 
 	file_index_set_aside_former(c->output.contents);
 	if (page_begin(&c->output, &page) != 0)
@@ -531,41 +582,51 @@ write_takes(struct collector *c)
 	}
 	if (page_end(page, rc == 0) != 0)
 		return EXIT_CODE_FAILED;
-	return take_files_remove_copies(&c->output, c->output.contents) ? 0 :
-	    output_fail(b);
+	if (!take_files_remove_copies(&c->output, c->output.contents))
+		return output_fail(b);
+	return 0;
 }
 
-int
-collect_finish(struct collector *c)
+/* After a failure it still writes what it can. */
+static int
+write_last_files(struct collector *c)
 {
-	struct batch	*b = c->batch;
-	int		 rc = 0;
+	SCOPED_LOCK const int lock = lock_folder(c);
+	int rc = 0;
 
-	c->is_last = true;
-	for (size_t i = 0; rc == 0 && i < b->nrows; i++)
-		if (b->slots[i].is_member && !b->slots[i].is_final)
-			rc = add_due(c, &b->slots[i]);
-	if (rc != 0 || take_due(c) != 0 || check_rows(b) != 0)
-		return EXIT_CODE_FAILED;
-	/* Without any result, only the API can tell. */
-	c->answers.has_files |= b->folder.succeeded + b->folder.unusable +
-	    b->folder.purged == 0 && prompt_expects_files(b);
-	if (write_answers(c) != 0 || (c->answers.has_files &&
-	    (chain_mark(b, c->answers.file_title) != 0 ||
-	    takes_number(b) != 0)))
-		return EXIT_CODE_FAILED;
-	(void)flock(c->output.dir, LOCK_EX);
-	if (c->answers.has_files && !c->answers.has_text)
-		rc = write_listing(c, ANSWERS_CSV);
-	if (rc == 0 && (c->answers.has_text || c->answers.has_files))
+	if (c->answers.has_files && !c->answers.has_text &&
+	    write_listing(c, ANSWERS_CSV) != 0)
+		rc = EXIT_CODE_FAILED;
+	else if (c->answers.has_text || c->answers.has_files)
 		rc = export_workbook(&c->output, &c->answers, c->spool);
 	output_set_aside_stale(&c->output);
 	if (c->answers.has_files && write_takes(c) != 0)
 		rc = EXIT_CODE_FAILED;
 	if (write_listing(c, RESULTS_CSV) != 0)
 		rc = EXIT_CODE_FAILED;
-	(void)flock(c->output.dir, LOCK_UN);
 	return rc;
+}
+
+int
+collect_finish(struct collector *c)
+{
+	struct batch *b = c->batch;
+
+	c->is_last = true;
+	for (struct slot *s = b->slots; s < b->slots + b->nrows; s++)
+		if (s->is_member && !s->is_final && add_due(c, s) != 0)
+			return EXIT_CODE_FAILED;
+	if (take_due(c) != 0 || check_rows(b) != 0)
+		return EXIT_CODE_FAILED;
+	/* Without any result, only the API can tell. */
+	c->answers.has_files |= b->folder.succeeded + b->folder.unusable +
+	    b->folder.purged == 0 && prompt_expects_files(b);
+	if (write_answers(c) != 0)
+		return EXIT_CODE_FAILED;
+	if (c->answers.has_files &&
+	    (chain_mark(b, c->answers.file_title) != 0 || takes_number(b) != 0))
+		return EXIT_CODE_FAILED;
+	return write_last_files(c);
 }
 
 bool
@@ -577,13 +638,14 @@ collect_has_answers(const struct collector *c)
 void
 collect_show(struct collector *c)
 {
-	struct batch	*b = c->batch;
-	PGresult	*res;
+	struct batch *b = c->batch;
 
 	for (size_t i = 0; i < b->nrows && c->ndue < SHOWN_ROWS; i++)
 		if (!b->slots[i].is_skipped)
 			c->due[c->ndue++] = &b->slots[i];
-	if ((res = read_lines(c)) != NULL)
+
+	SCOPED_ROWS PGresult *res = read_lines(c);
+
+	if (res != NULL)
 		answers_show(&c->answers, res);
-	PQclear(res);
 }

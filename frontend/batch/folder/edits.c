@@ -15,7 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/batch/folder/renames.h"
 
 #define WAITING		".moving"
@@ -26,7 +28,7 @@ struct mover {
 	struct buf	 tasks;		/* of the index */
 	struct buf	 files;		/* of a new record */
 	struct buf	 renames;
-	bool		 was_interrupted, is_ok;
+	bool		 was_interrupted;
 };
 
 static bool
@@ -100,11 +102,11 @@ list_rename(struct mover *m, const struct record *e, const char *row)
 static bool
 leave(struct mover *m, const struct record *e, const char *row)
 {
-	const struct output	*o = m->output;
-	const bool		 stays = is_named_after(e, row);
-	const char		*at = e->files, *digest;
-	char			 name[NAME_MAX + 1], path[PLACE_MAX];
-	bool			 is_waiting = false;
+	const struct output *o = m->output;
+	const bool stays = is_named_after(e, row);
+	const char *at = e->files, *digest;
+	char name[NAME_MAX + 1], path[PLACE_MAX];
+	bool is_waiting = false;
 
 	if (e->placement != PLACEMENT_CURRENT || (stays && !m->was_interrupted))
 		return true;
@@ -117,30 +119,36 @@ leave(struct mover *m, const struct record *e, const char *row)
 		}
 		is_waiting |= exists(o, path);
 	}
-	return (stays && !is_waiting) || file_index_put(o->contents, e->task,
-	    e->files, is_waiting ? PLACEMENT_MOVING : PLACEMENT_FORMER);
+	if (stays && !is_waiting)
+		return true;
+	return file_index_put(o->contents, e->task, e->files,
+	    is_waiting ? PLACEMENT_MOVING : PLACEMENT_FORMER);
 }
 
 /* After a purge, the edited file may be all that is left of that take. */
 static bool
 retire(struct mover *m, const struct record *e)
 {
-	const struct output	*o = m->output;
-	const char		*at = e->files, *digest;
-	char			 name[NAME_MAX + 1], path[PLACE_MAX];
-	char			 edited[SHA256_TEXT];
+	const struct output *o = m->output;
+	const char *at = e->files, *digest;
+	char name[NAME_MAX + 1], path[PLACE_MAX];
+	char edited[SHA256_TEXT];
 
 	while ((digest = file_index_next_file(&at, name)) != NULL) {
 		name_waiting(e->task, name, path);
-		if (buf_printf(&m->files, "%.*s%s%s", DIGEST_LEN,
-		    output_digest(o, path, edited) ? edited : digest, name,
-		    *at != '\0' ? "|" : "") != 0 || (exists(o, path) &&
-		    !output_displace(o, path, name, DISPLACED_EDIT)))
+		if (output_digest(o, path, edited))
+			digest = edited;
+		if (buf_printf(&m->files, "%.*s%s%s", DIGEST_LEN, digest, name,
+		    text_if(*at != '\0', "|")) != 0)
+			return false;
+		if (exists(o, path) &&
+		    !output_displace(o, path, name, DISPLACED_EDIT))
 			return false;
 	}
-	return file_index_put(o->contents, -e->task, buf_text(&m->files),
-	    PLACEMENT_SHELVED) && file_index_put(o->contents, e->task, e->files,
-	    PLACEMENT_FORMER);
+	if (!file_index_put(o->contents, -e->task, buf_text(&m->files),
+	    PLACEMENT_SHELVED))
+		return false;
+	return file_index_put(o->contents, e->task, e->files, PLACEMENT_FORMER);
 }
 
 /* The user may have moved it back, or removed others with lower numbers. */
@@ -163,11 +171,11 @@ find_shelved(const struct output *o, const char *row, const char *name,
 static bool
 unshelve(struct mover *m, const struct record *e, const char *row)
 {
-	const struct output	*o = m->output;
-	const struct record	*edit = file_index_find(o->contents, -e->task);
-	const char		*digest;
-	char			 name[NAME_MAX + 1];
-	char			 from[PLACE_MAX], to[PLACE_MAX];
+	const struct output *o = m->output;
+	const struct record *edit = file_index_find(o->contents, -e->task);
+	const char *digest;
+	char name[NAME_MAX + 1];
+	char from[PLACE_MAX], to[PLACE_MAX];
 
 	if (row == NULL || edit == NULL || edit->placement != PLACEMENT_SHELVED)
 		return true;
@@ -179,33 +187,35 @@ unshelve(struct mover *m, const struct record *e, const char *row)
 		    from) && !output_rename(o, from, to))
 			return false;
 	}
-	return file_index_put(o->contents, e->task, e->files,
-	    PLACEMENT_MOVING) && file_index_put(o->contents, edit->task,
-	    edit->files, PLACEMENT_FORMER);
+	if (!file_index_put(o->contents, e->task, e->files, PLACEMENT_MOVING))
+		return false;
+	return file_index_put(o->contents, edit->task, edit->files,
+	    PLACEMENT_FORMER);
 }
 
 /* An edit no longer waits once its row has another take or request. */
 static bool
 end_shelving(struct mover *m, const struct record *e, const char *row)
 {
-	const struct output	*o = m->output;
-	const struct record	*edit = file_index_find(o->contents, -e->task);
-	char			 task[24];
-	PGresult		*res;
-	bool			 has_row;
+	const struct output *o = m->output;
+	const struct record *edit = file_index_find(o->contents, -e->task);
+	char task[24];
 
 	if (row != NULL || edit == NULL || edit->placement != PLACEMENT_SHELVED)
 		return true;
 	(void)snprintf(task, sizeof(task), "%lld", (long long)e->task);
-	if ((res = db_query(o->batch->cli, "SELECT FROM payonce.batch_task e "
-	    "JOIN payonce.batch_task c ON c.row_id = e.row_id AND (c.task_id = "
-	    "e.row_id OR (c.row_id = e.row_id AND c.row_id <> c.task_id)) "
-	    "WHERE e.task_id = $1 AND c.line IS NOT NULL", 1,
-	    (const char *[]){ task })) == NULL)
+
+	SCOPED_ROWS PGresult *res = db_query(o->batch->cli, "SELECT FROM "
+	    "payonce.batch_task e JOIN payonce.batch_task c ON c.row_id = "
+	    "e.row_id AND (c.task_id = e.row_id OR (c.row_id = e.row_id AND "
+	    "c.row_id <> c.task_id)) WHERE e.task_id = $1 AND c.line IS NOT "
+	    "NULL", 1, (const char *[]){ task });
+
+	if (res == NULL)
 		return false;
-	has_row = PQntuples(res) > 0;
-	PQclear(res);
-	return !has_row || file_index_put(o->contents, edit->task, edit->files,
+	if (PQntuples(res) == 0)
+		return true;
+	return file_index_put(o->contents, edit->task, edit->files,
 	    PLACEMENT_FORMER);
 }
 
@@ -244,10 +254,10 @@ arrive(struct mover *m, const struct record *e, const char *row)
 static void
 list_task(const void *record, void *arg)
 {
-	const struct record	*e = record;
-	struct mover		*m = arg;
+	const struct record *e = record;
+	struct mover *m = arg;
 
-	m->is_ok &= buf_put(&m->tasks, &e->task, sizeof(e->task)) == 0;
+	buf_put(&m->tasks, &e->task, sizeof(e->task));
 }
 
 /* The records and the rows are both in the order of their tasks. */
@@ -273,13 +283,40 @@ apply(struct mover *m,
 	return file_index_sync(c);
 }
 
+static bool
+move_files(struct mover *m)
+{
+	file_index_walk(m->output->contents, list_task, m);
+	if (buf_status(&m->tasks) != 0 || !apply(m, list_rename))
+		return false;
+	if (!renames_accept(m->output, (void *)m->renames.data,
+	    buf_left(&m->renames) / sizeof(struct rename)))
+		return false;
+	return apply(m, leave) && apply(m, unshelve) && apply(m, arrive) &&
+	    apply(m, end_shelving);
+}
+
+static void
+mover_done(struct mover *m)
+{
+	buf_done(&m->files);
+	buf_done(&m->tasks);
+	buf_done(&m->renames);
+	PQclear(m->rows);
+}
+
 int
 edits_follow_rows(struct output *o)
 {
-	struct batch	*b = o->batch;
-	struct mover	 m = { .output = o, .is_ok = true,
-			    .was_interrupted = exists(o, WAITING) };
-	int		 rc = 0;
+	struct batch *b = o->batch;
+	SCOPED(mover_done) struct mover m = {
+		.output = o,
+		.was_interrupted = exists(o, WAITING),
+		.files.max = 4 * INPUT_BYTES_MAX,
+		.tasks.max = SIZE_MAX / 4,
+		.renames.max = SIZE_MAX / 4,
+	};
+	int rc = 0;
 
 	if (!file_index_had_index(o->contents))
 		return 0;
@@ -289,20 +326,8 @@ edits_follow_rows(struct output *o)
 	    "line IS NOT NULL GROUP BY line ORDER BY 1", 1,
 	    (const char *[]){ b->job.id })) == NULL)
 		return EXIT_CODE_FAILED;
-	buf_init(&m.files, 4 * INPUT_BYTES_MAX);
-	buf_init(&m.tasks, SIZE_MAX / 4);
-	buf_init(&m.renames, SIZE_MAX / 4);
-	file_index_walk(o->contents, list_task, &m);
-	if (!m.is_ok || !apply(&m, list_rename) ||
-	    !renames_accept(o, (void *)m.renames.data,
-	    buf_left(&m.renames) / sizeof(struct rename)) ||
-	    !apply(&m, leave) || !apply(&m, unshelve) || !apply(&m, arrive) ||
-	    !apply(&m, end_shelving))
+	if (!move_files(&m))
 		rc = output_fail(b);
 	(void)unlinkat(o->dir, WAITING, AT_REMOVEDIR);
-	buf_done(&m.files);
-	buf_done(&m.tasks);
-	buf_done(&m.renames);
-	PQclear(m.rows);
 	return rc;
 }

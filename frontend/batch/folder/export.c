@@ -4,6 +4,8 @@
  * A workbook's cells and JSON values keep their types.  CSV has none, so there
  * a column is numeric only if all its cells are plain numbers.
  */
+#include <sys/param.h>
+
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -12,6 +14,8 @@
 #include <unistd.h>
 
 #include "common/num.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/xlsx/xlsx_write.h"
 
@@ -149,33 +153,43 @@ write_as_json(struct export *e, struct jtext v, const char *text)
 static void
 widen(struct export *e, size_t column, const char *text)
 {
-	const size_t	 width = e->widths[column] < WIDTH_MAX ?
-			    term_width(text) + MARGIN : 0;
+	if (e->widths[column] >= WIDTH_MAX)
+		return;
 
-	if (width > e->widths[column])
-		e->widths[column] = width < WIDTH_MAX ? width : WIDTH_MAX;
+	const size_t width = MAX(e->widths[column], term_width(text) + MARGIN);
+
+	e->widths[column] = MIN(width, WIDTH_MAX);
+}
+
+/* False: it is text, and not written. */
+static bool
+write_value(struct export *e, struct jtext v, const char *text, char *type)
+{
+	if (type != NULL && *text != '\0')
+		return write_as_typed(e, text, type);
+	return write_as_json(e, v, text);
 }
 
 static bool
 take_cell(struct export *e, size_t line, size_t column, struct jtext v,
     char *type)
 {
-	const char	*text;
-	char		 number[SHEET_NUMBER_MAX];
-	bool		 is_plain;
+	char number[SHEET_NUMBER_MAX];
 
 	buf_reset(&e->text);
 	if (jtext_type(v) > JTEXT_NULL && jtext_put_text(v, &e->text) != 0)
 		return false;
-	text = buf_text(&e->text);
-	is_plain = !e->is_text[column] && read_plain(e, text, number);
+
+	const char *text = buf_text(&e->text);
+	const bool is_plain = !e->is_text[column] &&
+	    read_plain(e, text, number);
+
 	if (e->writer == NULL) {
 		widen(e, column, text);
 		e->is_text[column] |= !is_plain && *text != '\0';
 	} else if (is_plain)
 		write_decimal(e, number);
-	else if (!(type != NULL && *text != '\0' ? write_as_typed(e, text,
-	    type) : write_as_json(e, v, text)) &&
+	else if (!write_value(e, v, text, type) &&
 	    !xlsx_write_text(e->writer, text) && e->cut++ == 0)
 		e->first_cut = line;
 	return true;
@@ -202,31 +216,39 @@ take_file(struct export *e, const struct slot *s, size_t column)
 static bool
 take_row(struct export *e, const struct slot *s)
 {
-	const struct batch	*b = e->batch;
-	struct jtext_iter	 it;
-	struct jtext		 own, answer, v;
-	char			*types = NULL;
-	size_t			 n;
-	bool			 is_ok = true;
+	const struct batch *b = e->batch;
+	struct jtext_iter it;
+	struct jtext own, v;
+	char *types = NULL;
+	size_t n = 0;
 
-	for (; e->types != NULL && e->types_read < s->line; e->types_read++)
-		types = getline(&e->type.text, &e->type.cap, e->types) > 0 ?
-		    e->type.text : NULL;
-	if (answers_read_cells(b, s, &e->own.text, &e->own.cap, &own) != 0 ||
-	    fseeko(e->spool, s->at + s->len[RESULTS_CSV] + s->len[ANSWERS_CSV],
+	for (; e->types != NULL && e->types_read < s->line; e->types_read++) {
+		types = NULL;
+		if (getline(&e->type.text, &e->type.cap, e->types) > 0)
+			types = e->type.text;
+	}
+	if (answers_read_cells(b, s, &e->own.text, &e->own.cap, &own) != 0)
+		return false;
+	if (fseeko(e->spool, s->at + s->len[RESULTS_CSV] + s->len[ANSWERS_CSV],
 	    SEEK_SET) != 0 ||
 	    getline(&e->answer.text, &e->answer.cap, e->spool) <= 0)
 		return false;
-	answer = (struct jtext){ e->answer.text, s->len[ANSWERS_JSONL] - 1 };
-	jtext_iter_init(&it, own);
-	for (n = 0; is_ok && n < b->sheet.ncolumns; n++)
-		is_ok = take_cell(e, s->line, n, jtext_iter_next(&it, NULL,
-		    &v) ? v : (struct jtext){ NULL, 0 }, strsep(&types, ","));
-	for (n = 0; is_ok && e->answers->has_text && n < e->answers->count; n++)
-		is_ok = take_cell(e, s->line, b->sheet.ncolumns + n,
-		    jtext_child(answer, e->answers->titles[n]), NULL);
-	return is_ok && (!e->answers->has_files || take_file(e, s,
-	    b->sheet.ncolumns + n));
+
+	const struct jtext answer =
+	    { e->answer.text, s->len[ANSWERS_JSONL] - 1 };
+
+	for (jtext_iter_init(&it, own); n < b->sheet.ncolumns; n++) {
+		if (!jtext_iter_next(&it, NULL, &v))
+			v = (struct jtext){};
+		if (!take_cell(e, s->line, n, v, strsep(&types, ",")))
+			return false;
+	}
+	for (size_t i = 0; e->answers->has_text && i < e->answers->count; i++) {
+		v = jtext_child(answer, e->answers->titles[i]);
+		if (!take_cell(e, s->line, n++, v, NULL))
+			return false;
+	}
+	return !e->answers->has_files || take_file(e, s, n);
 }
 
 static bool
@@ -245,8 +267,8 @@ take_rows(struct export *e)
 static bool
 write_book(struct export *e, FILE *out)
 {
-	const struct batch	*b = e->batch;
-	size_t			 columns = 0;
+	const struct batch *b = e->batch;
+	size_t columns = 0;
 
 	while (answers_title(e->answers, columns) != NULL)
 		columns++;
@@ -257,46 +279,52 @@ write_book(struct export *e, FILE *out)
 		    n >= b->sheet.ncolumns ||
 		    fill_is_listed(b->sheet.text_columns, b->sheet.columns[n]);
 	}
-	if (!take_rows(e) || ((e->types = b->sheet.types) != NULL &&
-	    fseeko(e->types, 0, SEEK_SET) != 0) ||
-	    (e->writer = xlsx_writer_new(e->widths, columns)) == NULL)
+	if (!take_rows(e))
+		return false;
+	e->types = b->sheet.types;
+	if (e->types != NULL && fseeko(e->types, 0, SEEK_SET) != 0)
+		return false;
+	if ((e->writer = xlsx_writer_new(e->widths, columns)) == NULL)
 		return false;
 	for (size_t n = 0; n < columns; n++)
 		(void)xlsx_write_text(e->writer, answers_title(e->answers, n));
 	return xlsx_writer_end(e->writer, take_rows(e) ? out : NULL) == 0;
 }
 
+static void
+export_done(struct export *e)
+{
+	buf_done(&e->text);
+	free(e->own.text);
+	free(e->answer.text);
+	free(e->type.text);
+}
+
 /* Once it has been written, it is kept up to date without the option. */
 int
 export_workbook(struct output *o, const struct answers *a, FILE *spool)
 {
-	struct batch	*b = o->batch;
-	struct export	 e = { .answers = a, .batch = b, .spool = spool };
-	FILE		*out;
-	int		 rc;
+	struct batch *b = o->batch;
+	SCOPED(export_done) struct export e = { .answers = a, .batch = b,
+	    .spool = spool, .text.max = 4 * (size_t)INPUT_BYTES_MAX };
 
 	if (b->sheet.workbook == NULL && !b->folder.wants_workbook &&
 	    faccessat(o->dir, "." NAME ".stamp", F_OK, 0) != 0)
 		return 0;
-	if ((out = output_begin_listing(o)) == NULL)
+
+	SCOPED_FILE FILE *out = output_begin_listing(o);
+
+	if (out == NULL || !write_book(&e, out))
 		return output_fail(b);
-	buf_init(&e.text, 4 * (size_t)INPUT_BYTES_MAX);
-	if (write_book(&e, out))
-		rc = output_end_listing(o, out, NAME, true);
-	else {
-		rc = output_fail(b);
-		(void)fclose(out);
-	}
-	if ((b->folder.has_workbook = rc == 0) && e.cut > 0)
+	if (output_end_listing(o, scope_take_file(&out), NAME, true) != 0)
+		return EXIT_CODE_FAILED;
+	b->folder.has_workbook = true;
+	if (e.cut > 0)
 		cli_fail(b->cli, NULL, "warning: a cell holds %d characters, "
 		    "so " NAME " has only the beginning of a text of line %zu "
 		    "(%zu in all); answers.jsonl has the whole", XLSX_CELL_MAX,
 		    e.first_cut, e.cut);
-	buf_done(&e.text);
-	free(e.own.text);
-	free(e.answer.text);
-	free(e.type.text);
-	return rc;
+	return 0;
 }
 
 /* NOLINTEND(*unix.Malloc) */

@@ -22,9 +22,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/batch/folder/file_index.h"
 #include "frontend/batch/folder/tree.h"
 
@@ -82,10 +85,8 @@ static bool
 set_record(struct file_index *c, int64_t task, const char *files, size_t len,
     bool is_inherited, enum placement placement)
 {
-	struct record	*e = mem_alloc(sizeof(*e) + len + 1), **node;
+	struct record *e = mem_alloc(sizeof(*e) + len + 1), **node;
 
-	if (e == NULL)
-		return false;
 	e->task = task;
 	e->placement = placement;
 	e->is_inherited = is_inherited;
@@ -116,10 +117,11 @@ file_index_walk(const struct file_index *c, void (*visit)(const void *, void *),
 const char *
 file_index_suffix(const char *name)
 {
-	const char	*suffix = strchr(name, '~');
+	const char *suffix = strchr(name, '~');
 
-	return suffix != NULL || (suffix = strrchr(name, '.')) != NULL ?
-	    suffix : "";
+	if (suffix != NULL)
+		return suffix;
+	return text_or_empty(strrchr(name, '.'));
 }
 
 const char *
@@ -147,9 +149,8 @@ compare_names(const void *a, const void *b)
 static bool
 add_text(void **tree, const char *text, int len)
 {
-	char	*copy = mem_printf("%.*s", len, text);
-	char	**node = copy != NULL ? tsearch(copy, tree, compare_names) :
-		    NULL;
+	char *copy = mem_printf("%.*s", len, text);
+	char **node = tsearch(copy, tree, compare_names);
 
 	if (node == NULL || *node != copy)
 		mem_free(copy);
@@ -186,45 +187,51 @@ forget_placement(const void *item, void *arg)
 static bool
 load_line(struct file_index *c, char *line)
 {
-	const char	*key = strsep(&line, " "), *number = strsep(&line, " ");
-	char		*end = line != NULL ? strchr(line, '/') : NULL;
-	int64_t		 batch, task;
-	bool		 is_inherited;
+	const char *key = strsep(&line, " "), *number = strsep(&line, " ");
+	int64_t batch, task;
+
+	if (line == NULL)
+		return true;
+
+	char *end = strchr(line, '/');
 
 	if (end == NULL || end == line ||
 	    num_parse_i64(key, 0, INT64_MAX, &batch) != 0 ||
 	    num_parse_i64(number, -INT64_MAX, INT64_MAX, &task) != 0)
 		return true;
-	is_inherited = end[-1] == '?';
+
+	const bool is_inherited = end[-1] == '?';
+	enum placement placement = PLACEMENT_UNKNOWN;
+
+	if (strchr("+><-", end[1]) != NULL)
+		placement = (enum placement)end[1];
 	*(is_inherited ? end - 1 : end) = '\0';
 	if (batch != c->batch && c->has_last_line)
 		tree_walk(c->records, forget_placement, c);
 	c->has_last_line = batch == c->batch;
-	return (task < 0 || note_files(c, line, c->has_last_line)) &&
-	    (!c->has_last_line || set_record(c, task, line, strlen(line),
-	    is_inherited, strchr("+><-", end[1]) != NULL ?
-	    (enum placement)end[1] : PLACEMENT_UNKNOWN));
+	if (task >= 0 && !note_files(c, line, c->has_last_line))
+		return false;
+	if (!c->has_last_line)
+		return true;
+	return set_record(c, task, line, strlen(line), is_inherited, placement);
 }
 
 bool
 file_index_open(struct output *o, int64_t batch, struct file_index **ret)
 {
-	struct file_index	*c = *ret = mem_alloc(sizeof(*c));
-	char			*line = NULL;
-	size_t			 cap = 0;
-	FILE			*file;
-	bool			 is_ok = true;
+	struct file_index *c = *ret = mem_alloc(sizeof(*c));
+	SCOPED_FILE FILE *file = output_open_file(o->dir, INDEX, O_RDONLY);
+	SCOPED_LINE char *line = NULL;
+	size_t cap = 0;
 
-	if (c == NULL)
-		return false;
 	*c = (struct file_index){ .output = o, .batch = batch, .fd = -1 };
-	if ((file = output_open_file(o->dir, INDEX, O_RDONLY)) == NULL)
+	if (file == NULL)
 		return errno == ENOENT;
 	c->had_index = true;
-	while (is_ok && getline(&line, &cap, file) > 0)
-		is_ok = load_line(c, line);
-	free(line);
-	return fclose(file) == 0 && is_ok;
+	while (getline(&line, &cap, file) > 0)
+		if (!load_line(c, line))
+			return false;
+	return fclose(scope_take_file(&file)) == 0;
 }
 
 bool
@@ -319,19 +326,19 @@ static bool
 append(struct file_index *c, int64_t task, const char *files, bool is_inherited,
     enum placement placement)
 {
-	char	*line = mem_printf("\n%lld %lld %s%s/%c", (long long)c->batch,
-		    (long long)task, files, is_inherited ? "?" : "", placement);
-	bool	 is_ok;
+	SCOPED_TEXT char *line = mem_printf("\n%lld %lld %s%s/%c",
+	    (long long)c->batch, (long long)task, files,
+	    text_if(is_inherited, "?"), placement);
 
 	if (c->fd == -1)
 		c->fd = openat(c->output->dir, INDEX, O_WRONLY | O_APPEND |
 		    O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0666);
-	is_ok = line != NULL && c->fd != -1 &&
-	    fd_write_all(c->fd, line, strlen(line)) == 0 &&
-	    (task < 0 || note_files(c, files, is_inherited)) &&
-	    set_record(c, task, files, strlen(files), is_inherited, placement);
-	mem_free(line);
-	return is_ok;
+	if (c->fd == -1 || fd_write_all(c->fd, line, strlen(line)) != 0)
+		return false;
+	if (task >= 0 && !note_files(c, files, is_inherited))
+		return false;
+	return set_record(c, task, files, strlen(files), is_inherited,
+	    placement);
 }
 
 bool
@@ -344,19 +351,16 @@ file_index_put(struct file_index *c, int64_t task, const char *files,
 bool
 file_index_rename(struct file_index *c, const struct record *e, const char *row)
 {
-	const char	*at = e->files, *digest;
-	char		 name[NAME_MAX + 1];
-	struct buf	 files;
-	bool		 is_ok = true;
+	const char *at = e->files, *digest;
+	char name[NAME_MAX + 1];
+	SCOPED_BUF struct buf files = { .max = 4 * INPUT_BYTES_MAX };
 
-	buf_init(&files, 4 * INPUT_BYTES_MAX);
-	while (is_ok && (digest = file_index_next_file(&at, name)) != NULL)
-		is_ok = buf_printf(&files, "%.*s%s%s%s", DIGEST_LEN, digest,
-		    row, file_index_suffix(name), *at != '\0' ? "|" : "") == 0;
-	is_ok = is_ok && file_index_put(c, e->task, buf_text(&files),
-	    PLACEMENT_CURRENT);
-	buf_done(&files);
-	return is_ok;
+	while ((digest = file_index_next_file(&at, name)) != NULL)
+		buf_printf(&files, "%.*s%s%s%s", DIGEST_LEN, digest, row,
+		    file_index_suffix(name), text_if(*at != '\0', "|"));
+	if (buf_status(&files) != 0)
+		return false;
+	return file_index_put(c, e->task, buf_text(&files), PLACEMENT_CURRENT);
 }
 
 bool
@@ -373,25 +377,22 @@ static bool
 add_record(struct file_index *c, int64_t task, const char *names,
     bool is_inherited)
 {
-	char		 name[PLACE_MAX], digest[SHA256_TEXT];
-	struct buf	 files;
-	size_t		 len;
-	bool		 is_ok = true;
+	char name[PLACE_MAX], digest[SHA256_TEXT];
+	SCOPED_BUF struct buf files = { .max = 4 * INPUT_BYTES_MAX };
+	const bool is_former = is_inherited || c->output->prefix[0] != '\0';
 
-	buf_init(&files, 4 * INPUT_BYTES_MAX);
-	for (; is_ok && *names != '\0'; names += len + (names[len] == '|')) {
+	for (size_t len; *names != '\0'; names += len + (names[len] == '|')) {
 		len = strcspn(names, "|");
 		(void)snprintf(name, sizeof(name), "%.*s", (int)len, names);
 		if (!output_digest(c->output, name, digest))
 			memset(digest, '-', DIGEST_LEN);
-		is_ok = buf_printf(&files, "%s%.*s%s", buf_left(&files) > 0 ?
-		    "|" : "", DIGEST_LEN, digest, output_base_name(name)) == 0;
+		buf_printf(&files, "%s%.*s%s", text_if(buf_left(&files) > 0,
+		    "|"), DIGEST_LEN, digest, output_base_name(name));
 	}
-	is_ok = is_ok && append(c, task, buf_text(&files), is_inherited,
-	    is_inherited || c->output->prefix[0] != '\0' ? PLACEMENT_FORMER :
-	    PLACEMENT_CURRENT);
-	buf_done(&files);
-	return is_ok;
+	if (buf_status(&files) != 0)
+		return false;
+	return append(c, task, buf_text(&files), is_inherited,
+	    is_former ? PLACEMENT_FORMER : PLACEMENT_CURRENT);
 }
 
 /* If a start of 0.8 was killed, its results.csv is older than its files. */
@@ -412,36 +413,40 @@ is_displaced(const struct file_index *c, const struct record *e)
 bool
 file_index_inherit(struct file_index *c, int64_t task, const char *names)
 {
-	const struct record	*e = file_index_find(c, task);
+	const struct record *e = file_index_find(c, task);
 
 	if (e == NULL)
 		return add_record(c, task, names, true);
-	return e->is_inherited || e->placement != PLACEMENT_UNKNOWN ||
-	    file_index_put(c, task, e->files, has_names(e, names) &&
-	    !is_displaced(c, e) ? PLACEMENT_CURRENT : PLACEMENT_FORMER);
+	if (e->is_inherited || e->placement != PLACEMENT_UNKNOWN)
+		return true;
+	if (has_names(e, names) && !is_displaced(c, e))
+		return file_index_put(c, task, e->files, PLACEMENT_CURRENT);
+	return file_index_put(c, task, e->files, PLACEMENT_FORMER);
 }
 
 bool
 file_index_note(struct file_index *c, int64_t task)
 {
-	const struct record	*e = file_index_find(c, task);
-	const char		*names = buf_text(&c->output->files);
+	const struct record *e = file_index_find(c, task);
+	const char *names = buf_text(&c->output->files);
 
-	return *names == '\0' || (e != NULL && !e->is_inherited &&
-	    (c->output->prefix[0] != '\0' ||
-	    (e->placement == PLACEMENT_CURRENT && has_names(e, names)))) ||
-	    add_record(c, task, names, false);
+	if (*names == '\0')
+		return true;
+	if (e != NULL && !e->is_inherited && (c->output->prefix[0] != '\0' ||
+	    (e->placement == PLACEMENT_CURRENT && has_names(e, names))))
+		return true;
+	return add_record(c, task, names, false);
 }
 
 static bool
 add_found(void **tree, const struct found *f, comparison_fn_t compare)
 {
-	struct found	*copy = mem_alloc(sizeof(*copy)), **node = NULL;
+	struct found *copy = mem_alloc(sizeof(*copy));
 
-	if (copy != NULL) {
-		*copy = *f;
-		node = tsearch(copy, tree, compare);
-	}
+	*copy = *f;
+
+	struct found **node = tsearch(copy, tree, compare);
+
 	if (node == NULL || *node != copy)
 		mem_free(copy);
 	return node != NULL;
@@ -450,18 +455,18 @@ add_found(void **tree, const struct found *f, comparison_fn_t compare)
 static bool
 search_folder(struct file_index *c, const char *folder)
 {
-	char		 path[PATH_MAX];
-	struct found	 f = { .is_indexed = false };
-	struct stat	 st;
-	struct dirent	*e;
-	DIR		*dir;
-	bool		 is_ok = true;
+	char path[PATH_MAX];
+	struct found f = { .is_indexed = false };
+	struct stat st;
 
 	(void)snprintf(path, sizeof(path), "%s/%s", c->output->batch->out,
 	    folder);
-	if ((dir = opendir(path)) == NULL)
+
+	SCOPED(output_close_dir) DIR *dir = opendir(path);
+
+	if (dir == NULL)
 		return errno == ENOENT;
-	while (is_ok && (e = readdir(dir)) != NULL) {
+	for (struct dirent *e; (e = readdir(dir)) != NULL;) {
 		(void)snprintf(f.path, sizeof(f.path), "%s%s", folder,
 		    e->d_name);
 		if (e->d_name[0] == '.' || fstatat(c->output->dir, f.path, &st,
@@ -469,11 +474,11 @@ search_folder(struct file_index *c, const char *folder)
 		    !output_digest(c->output, f.path, f.digest))
 			continue;
 		f.inode = st.st_ino;
-		is_ok = add_found(&c->by_digest, &f, compare_digests) &&
-		    add_found(&c->by_path, &f, compare_paths);
+		if (!add_found(&c->by_digest, &f, compare_digests) ||
+		    !add_found(&c->by_path, &f, compare_paths))
+			return false;
 	}
-	(void)closedir(dir);
-	return is_ok;
+	return true;
 }
 
 static void
@@ -528,7 +533,7 @@ static struct found *
 locate(struct file_index *c, const struct record *e, const char *digest,
     const char *old_name)
 {
-	struct found	*f = find(digest, &c->by_digest, compare_digests), key;
+	struct found *f = find(digest, &c->by_digest, compare_digests), key;
 
 	if (f != NULL)
 		return follow(c, f) ? f : NULL;
@@ -538,7 +543,9 @@ locate(struct file_index *c, const struct record *e, const char *digest,
 	(void)strlcpy(key.path, old_name, sizeof(key.path));
 	if ((f = find(&key, &c->by_path, compare_paths)) != NULL)
 		f = find(f->digest, &c->by_digest, compare_digests);
-	return f != NULL && !f->is_indexed && follow(c, f) ? f : NULL;
+	if (f == NULL || f->is_indexed || !follow(c, f))
+		return NULL;
+	return f;
 }
 
 /* 1 if the file has that name now, 0 if it is missing, or -1 with errno. */
@@ -588,8 +595,8 @@ restore_files(struct file_index *c, const struct record *e, const char *row)
 int
 file_index_restore(struct file_index *c, int64_t task, const char *row)
 {
-	const struct record	*e = file_index_find(c, task);
-	int			 rc;
+	const struct record *e = file_index_find(c, task);
+	int rc;
 
 	if (e == NULL)
 		return 0;
@@ -598,5 +605,7 @@ file_index_restore(struct file_index *c, int64_t task, const char *row)
 		rc = restore_files(c, e, row);
 	if (rc < 0 || !output_own_name(c->output, row))
 		return -1;
-	return rc == 1 && !file_index_note(c, task) ? -1 : rc;
+	if (rc == 1 && !file_index_note(c, task))
+		return -1;
+	return rc;
 }

@@ -4,6 +4,8 @@
 #ifndef PAYONCE_CLI_BATCH_FOLDER_H
 #define PAYONCE_CLI_BATCH_FOLDER_H
 
+#include <dirent.h>
+
 #include "frontend/batch/row.h"
 
 #define REPLACED	"replaced/"
@@ -59,6 +61,8 @@ int	output_end_listing(struct output *, FILE *, const char *name,
 	    bool keeps_edits);
 /* Opens a file of a directory for reading or appending; NULL with errno. */
 FILE	*output_open_file(int dir, const char *name, int flags);
+/* For SCOPED(); *dir may be NULL. */
+void	output_close_dir(DIR **dir);
 /* ret has SHA256_TEXT bytes; false with errno. */
 bool	output_digest(const struct output *, const char *path, char *ret);
 /* Makes a file of the directory the current row's, under that name. */
@@ -145,7 +149,7 @@ struct answers {
 	bool		 has_text, has_files;
 };
 
-int	answers_init(struct answers *, struct batch *);
+void	answers_init(struct answers *, struct batch *);
 void	answers_done(struct answers *);
 /* The title of a column of the sheets; NULL after the last. */
 const char	*answers_title(const struct answers *, size_t column);

@@ -5,6 +5,7 @@
  * name, such as a row's earlier result, is moved to replaced/, unless it is the
  * user's edit of that file.
  */
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
@@ -20,11 +21,15 @@
 
 #include "frontend/batch/batch.h"
 #include "conf/conf.h"
+#include "common/choice.h"
 #include "common/fdutil.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "common/statedir/locate.h"
 #include "common/mem.h"
 #include "common/pcm.h"
 #include "common/process/exitcodes.h"
+#include "frontend/lib/command/json_text.h"
 #include "frontend/lib/server/fetch.h"
 #include "common/sha256.h"
 #include "provider/json.h"
@@ -47,7 +52,7 @@ is_full(const char *path)
 int
 output_fail(const struct batch *b)
 {
-	const int	 error = errno;
+	const int error = errno;
 
 	if (b->folder.busy[0] != '\0' && (error == EACCES || error == EPERM ||
 	    error == EBUSY || error == ETXTBSY)) {
@@ -57,32 +62,42 @@ output_fail(const struct batch *b)
 		    strerror(error));
 		return EXIT_CODE_FAILED;
 	}
-	cli_fail(b->cli, error == ENOSPC || error == EDQUOT ? "free some space "
-	    "there, and run this command again, which buys nothing twice" :
-	    NULL, "%s: %s", error == ENOSPC && is_full(P_tmpdir) &&
-	    !is_full(b->out) ? P_tmpdir : b->out, strerror(error));
+
+	const char *next = NULL, *place = b->out;
+
+	if (error == ENOSPC || error == EDQUOT)
+		next = "free some space there, and run this command again, "
+		    "which buys nothing twice";
+	if (error == ENOSPC && is_full(P_tmpdir) && !is_full(b->out))
+		place = P_tmpdir;
+	cli_fail(b->cli, next, "%s: %s", place, strerror(error));
 	return EXIT_CODE_FAILED;
+}
+
+void
+output_close_dir(DIR **dir)
+{
+	if (*dir != NULL)
+		(void)closedir(*dir);
 }
 
 static bool
 has_files(const char *path)
 {
-	DIR		*dir = opendir(path);
-	struct dirent	*e;
-	bool		 has = false;
+	SCOPED(output_close_dir) DIR *dir = opendir(path);
 
-	while (dir != NULL && !has && (e = readdir(dir)) != NULL)
-		has = e->d_name[0] != '.';
-	if (dir != NULL)
-		(void)closedir(dir);
-	return has;
+	for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;)
+		if (e->d_name[0] != '.')
+			return true;
+	return false;
 }
 
 /* realpath(3) for a path whose last components need not exist. */
 static bool
 absolute(const char *path, char ret[PATH_MAX])
 {
-	char	 parent[PATH_MAX], *slash;
+	const char *dir = ".";
+	char parent[PATH_MAX], *slash;
 
 	if (realpath(path, ret) != NULL)
 		return true;
@@ -92,9 +107,9 @@ absolute(const char *path, char ret[PATH_MAX])
 	if ((slash = strrchr(parent, '/')) != NULL) {
 		*slash = '\0';
 		path = slash + 1;
+		dir = text_filled_or(parent, "/");
 	}
-	if (!absolute(slash == NULL ? "." : slash == parent ? "/" :
-	    parent, ret))
+	if (!absolute(dir, ret))
 		return false;
 	if (*path != '\0' && ret[1] != '\0')
 		(void)strlcat(ret, "/", PATH_MAX);
@@ -104,8 +119,9 @@ absolute(const char *path, char ret[PATH_MAX])
 int
 output_identify(struct batch *b, const char *dedupe)
 {
-	char	 path[PATH_MAX], host[HOST_NAME_MAX + 1] = "", *saved = NULL;
-	int	 len;
+	char path[PATH_MAX], host[HOST_NAME_MAX + 1] = "";
+	SCOPED_TEXT char *saved = NULL;
+	int len;
 
 	(void)snprintf(path, sizeof(path), "%s/" BATCH_MARKER, b->out);
 	if (fd_read_file(path, sizeof(b->job.key), &saved, NULL) != 0) {
@@ -131,39 +147,52 @@ output_identify(struct batch *b, const char *dedupe)
 	b->folder.is_resumed = saved != NULL && strcmp(saved, b->job.key) == 0;
 	(void)snprintf(path, sizeof(path), "%s/" FORMAT, b->out);
 	b->folder.is_earlier = b->folder.is_resumed && access(path, F_OK) != 0;
-	mem_free(saved);
-	return len < (int)sizeof(b->job.key) ? 0 :
-	    cli_usage(b->cli, "--dedupe, "
-	    "or else the path of --out, must be under 900 bytes");
+	if (len >= (int)sizeof(b->job.key))
+		return cli_usage(b->cli, "--dedupe, or else the path of --out, "
+		    "must be under 900 bytes");
+	return 0;
 }
 
 int
 output_create(struct batch *b)
 {
-	return fd_mkdir_p(b->out, 0777) != 0 ||
-	    access(b->out, W_OK | X_OK) != 0 ? output_fail(b) : 0;
+	if (fd_mkdir_p(b->out, 0777) != 0 || access(b->out, W_OK | X_OK) != 0)
+		return output_fail(b);
+	return 0;
 }
 
 int
 output_mark(struct batch *b)
 {
-	return (!b->folder.is_resumed &&
-	    fd_replace_file(b->out, FORMAT, "2\n") != 0) ||
-	    fd_replace_file(b->out, BATCH_MARKER, b->job.key) != 0 ?
-	    output_fail(b) : 0;
+	if (!b->folder.is_resumed &&
+	    fd_replace_file(b->out, FORMAT, "2\n") != 0)
+		return output_fail(b);
+	if (fd_replace_file(b->out, BATCH_MARKER, b->job.key) != 0)
+		return output_fail(b);
+	return 0;
+}
+
+/* Takes over fd, which may be -1; NULL with errno. */
+static FILE *
+open_stream(int fd, const char *mode)
+{
+	if (fd == -1)
+		return NULL;
+
+	FILE *file = fdopen(fd, mode);
+
+	if (file == NULL)
+		fd_close(&fd);
+	return file;
 }
 
 FILE *
 output_open_file(int dir, const char *name, int flags)
 {
-	int	 fd = openat(dir, name, flags | O_NOFOLLOW | O_NONBLOCK |
-		    O_CLOEXEC, 0666);
-	FILE	*file = fd != -1 ? fdopen(fd, flags == O_RDONLY ? "r" : "a") :
-		    NULL;
+	const int fd = openat(dir, name,
+	    flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0666);
 
-	if (file == NULL)
-		fd_close(&fd);
-	return file;
+	return open_stream(fd, flags == O_RDONLY ? "r" : "a");
 }
 
 static int
@@ -184,12 +213,14 @@ struct content {
 static ssize_t
 read_content(const struct content *c, size_t at, uint8_t *chunk)
 {
-	size_t	 n;
-
+	if (at >= c->head_len && c->fd == -1)
+		return 0;
 	if (at >= c->head_len)
-		return c->fd == -1 ? 0 : pread(c->fd, chunk, CHUNK_BYTES,
+		return pread(c->fd, chunk, CHUNK_BYTES,
 		    (off_t)(at - c->head_len));
-	n = c->head_len - at < CHUNK_BYTES ? c->head_len - at : CHUNK_BYTES;
+
+	const size_t n = MIN(c->head_len - at, CHUNK_BYTES);
+
 	memcpy(chunk, (const uint8_t *)c->head + at, n);
 	return (ssize_t)n;
 }
@@ -197,39 +228,39 @@ read_content(const struct content *c, size_t at, uint8_t *chunk)
 static bool
 has_content(int dir, const char *name, const struct content *c)
 {
-	uint8_t	 wanted[CHUNK_BYTES], found[CHUNK_BYTES];
-	int	 fd = open_plain(dir, name);
-	ssize_t	 n = -1;
-	size_t	 at = 0;
-	bool	 is_same;
+	uint8_t wanted[CHUNK_BYTES], found[CHUNK_BYTES];
+	SCOPED_FD int fd = open_plain(dir, name);
+	ssize_t n;
 
-	while (fd != -1 && (n = read_content(c, at, wanted)) > 0 &&
-	    read(fd, found, (size_t)n) == n &&
-	    memcmp(wanted, found, (size_t)n) == 0)
-		at += (size_t)n;
-	is_same = n == 0 && read(fd, found, 1) == 0;
-	fd_close(&fd);
-	return is_same;
+	if (fd == -1)
+		return false;
+	for (size_t at = 0; (n = read_content(c, at, wanted)) > 0;
+	    at += (size_t)n)
+		if (read(fd, found, (size_t)n) != n ||
+		    memcmp(wanted, found, (size_t)n) != 0)
+			return false;
+	return n == 0 && read(fd, found, 1) == 0;
 }
 
 const char *
 output_base_name(const char *path)
 {
-	const char	*name = basename(path);
-	const size_t	 digits = strspn(name, "0123456789");
+	const char *name = basename(path);
+	const size_t digits = strspn(name, "0123456789");
 
-	return name != path && digits > 0 && name[digits] == '-' ?
-	    name + digits + 1 : name;
+	if (name != path && digits > 0 && name[digits] == '-')
+		return name + digits + 1;
+	return name;
 }
 
 /* A power cut leaves the start of a file, on some file systems with zeros. */
 static bool
 is_truncated(int dir, const char *name, const struct content *c)
 {
-	uint8_t	 wanted[CHUNK_BYTES];
-	FILE	*file = output_open_file(dir, name, O_RDONLY);
-	ssize_t	 n = 0, same = 0;
-	int	 byte = EOF;
+	uint8_t wanted[CHUNK_BYTES];
+	SCOPED_FILE FILE *file = output_open_file(dir, name, O_RDONLY);
+	ssize_t n = 0, same = 0;
+	int byte = EOF;
 
 	if (file == NULL)
 		return false;
@@ -239,7 +270,6 @@ is_truncated(int dir, const char *name, const struct content *c)
 			same++;
 	while (byte == 0)
 		byte = getc(file);
-	(void)fclose(file);
 	return n > 0 && byte == EOF;
 }
 
@@ -268,12 +298,13 @@ is_as_stamped(const struct output *o, const char *name)
 bool
 output_rename(const struct output *o, const char *from, const char *to)
 {
-	struct batch_folder	*f = &o->batch->folder;
-	const bool	 is_done = renameat(o->dir, from, o->dir, to) == 0;
+	struct batch_folder *f = &o->batch->folder;
 
-	(void)strlcpy(f->busy, is_done ? "" : from[0] == '.' ? to : from,
-	    sizeof(f->busy));
-	return is_done;
+	f->busy[0] = '\0';
+	if (renameat(o->dir, from, o->dir, to) == 0)
+		return true;
+	(void)strlcpy(f->busy, from[0] == '.' ? to : from, sizeof(f->busy));
+	return false;
 }
 
 /* A take's file may displace replaced/N-NAME, so an edit has another name. */
@@ -283,32 +314,34 @@ output_displace(const struct output *o, const char *path, const char *name,
 {
 	static const char *const words[] = { [DISPLACED_OTHER] = "earlier",
 	    [DISPLACED_EDIT] = "edited", [DISPLACED_TRUNCATED] = "truncated" };
-	char		 to[2 * NAME_MAX], *line, *shown;
-	struct stat	 st;
-	int		 n = 0;
+	const bool is_labeled = what > DISPLACED_OTHER;
+	char to[2 * NAME_MAX];
+	struct stat st;
+	int n = 0;
 
 	(void)mkdirat(o->dir, REPLACED, 0777);
 	do {
 		(void)snprintf(to, sizeof(to), REPLACED "%s%s%d-%s",
-		    what > DISPLACED_OTHER ? words[what] : "",
-		    what > DISPLACED_OTHER ? "-" : "", ++n, name);
+		    text_if(is_labeled, words[what]), text_if(is_labeled, "-"),
+		    ++n, name);
 	} while (fstatat(o->dir, to, &st, AT_SYMLINK_NOFOLLOW) == 0);
 	if (!output_rename(o, path, to))
 		return false;
-	line = what == DISPLACED_OURS ? NULL : mem_printf("the %s %s is in "
-	    "%s/%s", words[what], name, o->batch->out, to);
-	if ((shown = line != NULL ? term_clean(line) : NULL) != NULL)
-		(void)buf_printf(&o->batch->folder.moves, "%s\n", shown);
-	mem_free(shown);
-	mem_free(line);
+	if (what == DISPLACED_OURS)
+		return true;
+
+	SCOPED_TEXT char *line = mem_printf("the %s %s is in %s/%s",
+	    words[what], name, o->batch->out, to);
+	SCOPED_TEXT char *shown = term_clean(line);
+
+	buf_printf(&o->batch->folder.moves, "%s\n", shown);
 	return true;
 }
 
 void
 output_print_moves(struct batch *b)
 {
-	(void)fputs(buf_text(&b->folder.moves), b->cli->is_json ? stderr :
-	    stdout);
+	(void)fputs(buf_text(&b->folder.moves), batch_text_stream(b));
 	(void)fflush(stdout);
 	buf_reset(&b->folder.moves);
 }
@@ -345,10 +378,10 @@ open_part(const struct output *o, const char *name)
 static bool
 save_content(const struct output *o, const char *name, const struct content *c)
 {
-	uint8_t	 chunk[CHUNK_BYTES];
-	ssize_t	 n;
-	size_t	 at = 0;
-	int	 fd;
+	uint8_t chunk[CHUNK_BYTES];
+	ssize_t n;
+	size_t at = 0;
+	int fd;
 
 	if (has_content(o->dir, name, c))
 		return true;
@@ -363,8 +396,9 @@ save_content(const struct output *o, const char *name, const struct content *c)
 	while ((n = read_content(c, at, chunk)) > 0 &&
 	    fd_write_all(fd, chunk, (size_t)n) == 0)
 		at += (size_t)n;
-	return close(fd) == 0 && n == 0 && output_set_aside(o, name) &&
-	    renameat(o->dir, ".file.part", o->dir, name) == 0;
+	if (close(fd) != 0 || n != 0 || !output_set_aside(o, name))
+		return false;
+	return renameat(o->dir, ".file.part", o->dir, name) == 0;
 }
 
 static bool
@@ -377,34 +411,36 @@ save(const struct output *o, const char *name, const void *data, size_t len)
 static int
 open_fetched(const struct conf *conf, const char *stored)
 {
-	const char	*name = locate_artifact(stored);
-	char		*path, task[24];
-	pid_t		 pid;
-	int		 fd;
+	const char *name = locate_artifact(stored);
+	char task[24];
+	pid_t pid;
 
 	if (conf == NULL || name == NULL)
 		return -1;
-	if ((path = locate_here(conf->state_dir, stored)) == NULL)
+
+	SCOPED_TEXT char *path = locate_here(conf->state_dir, stored);
+
+	if (path == NULL)
 		return -1;
 	(void)snprintf(task, sizeof(task), "%.*s", (int)strcspn(name, "."),
 	    name);
 	if (conf->store.is_read && access(path, F_OK) == -1 &&
 	    (pid = fetch_spawn(conf, task, -1)) > 0)
 		(void)waitpid(pid, NULL, 0);
-	fd = open_plain(AT_FDCWD, path);
-	mem_free(path);
-	return fd;
+	return open_plain(AT_FDCWD, path);
 }
 
 static bool
 save_wav(const struct output *o, const char *name, struct pcm pcm, int samples)
 {
-	uint8_t		 header[PCM_WAV_HEADER];
-	struct stat	 st;
+	uint8_t header[PCM_WAV_HEADER];
+	struct stat st;
 
-	return fstat(samples, &st) == 0 &&
-	    pcm_wav_header(pcm, (size_t)st.st_size, header) && save_content(o,
-	    name, &(struct content){ header, sizeof(header), samples });
+	if (fstat(samples, &st) != 0 ||
+	    !pcm_wav_header(pcm, (size_t)st.st_size, header))
+		return false;
+	return save_content(o, name,
+	    &(struct content){ header, sizeof(header), samples });
 }
 
 /* Bare samples of a known rate get a header, so that players open them. */
@@ -419,23 +455,24 @@ static bool
 copy_artifact(const struct output *o, const char *name, const char *path,
     struct jtext task)
 {
-	struct pcm	 pcm;
-	char		 own[48];
-	int		 fd;
-	bool		 is_done;
+	struct pcm pcm;
+	char own[48];
 
 	(void)snprintf(own, sizeof(own), "/artifacts/%.*s.", (int)task.len,
 	    task.at);
 	errno = EPERM;
-	if (strstr(path, own) == NULL ||
-	    strstr(path, "/../") != NULL ||
-	    ((fd = open_plain(AT_FDCWD, path)) == -1 && (fd = open_fetched(
-	    o->batch->cli->conf, path)) == -1))
+	if (strstr(path, own) == NULL || strstr(path, "/../") != NULL)
 		return false;
-	is_done = becomes_wav(path, &pcm) ? save_wav(o, name, pcm, fd) :
-	    save_content(o, name, &(struct content){ .fd = fd });
-	fd_close(&fd);
-	return is_done;
+
+	SCOPED_FD int fd = open_plain(AT_FDCWD, path);
+
+	if (fd == -1)
+		fd = open_fetched(o->batch->cli->conf, path);
+	if (fd == -1)
+		return false;
+	if (becomes_wav(path, &pcm))
+		return save_wav(o, name, pcm, fd);
+	return save_content(o, name, &(struct content){ .fd = fd });
 }
 
 static int
@@ -451,9 +488,8 @@ compare_names(const void *a, const void *b)
 static bool
 remember(struct output *o, const char *name, const char *suffix)
 {
-	char	*copy = mem_printf("%s%s", name, suffix);
-	char	**node = copy == NULL ? NULL :
-		    tsearch(copy, &o->names, compare_names);
+	char *copy = mem_printf("%s%s", name, suffix);
+	char **node = tsearch(copy, &o->names, compare_names);
 
 	if (node == NULL || *node != copy)
 		mem_free(copy);
@@ -464,10 +500,10 @@ static void
 save_file(struct output *o, const char *row, int number, struct jtext file)
 {
 	static const char *const	 members[] = { "path", "text", "json" };
-	const char			*ext[] = { ".bin", ".txt", ".json" };
-	char				 name[2 * NAME_MAX], *text = NULL;
-	char				 suffix[16] = "";
-	int				 i = 0;
+	const char *ext[] = { ".bin", ".txt", ".json" };
+	char name[2 * NAME_MAX];
+	char suffix[16] = "";
+	int i = 0;
 
 	if (!jtext_is_empty(jtext_child(file, "purged"))) {
 		o->is_purged = true;
@@ -475,75 +511,79 @@ save_file(struct output *o, const char *row, int number, struct jtext file)
 	}
 	while (i < 3 && jtext_is_empty(jtext_child(file, members[i])))
 		i++;
-	if (i == 3 || jtext_dup_text(jtext_child(file, members[i]),
-	    &text) != 0) {
+	if (i == 3) {
 		(void)snprintf(o->error, sizeof(o->error), "file %d was not "
 		    "downloaded from the provider", number);
 		o->linked_task = json_count(jtext_child(file, "task"));
 		return;
 	}
-	if (i == 0 && strchr(basename(text), '.') != NULL)
-		ext[0] = becomes_wav(text, &(struct pcm){ 0 }) ? ".wav" :
-		    strrchr(text, '.');
+
+	SCOPED_TEXT char *text = json_text_dup(jtext_child(file, members[i]));
+
+	if (i == 0 && strchr(basename(text), '.') != NULL) {
+		ext[0] = strrchr(text, '.');
+		if (becomes_wav(text, &(struct pcm){}))
+			ext[0] = ".wav";
+	}
 	if (number > 1)
 		(void)snprintf(suffix, sizeof(suffix), "~%d", number);
 	(void)snprintf(name, sizeof(name), "%s%s%s%.16s", o->prefix,
 	    basename(row), suffix, ext[i]);
-	if ((i == 0 ? copy_artifact(o, name, text, jtext_child(file, "task")) :
-	    save(o, name, text, strlen(text))) && remember(o, name, ""))
-		(void)buf_printf(&o->files, "%s%s", number > 1 ? "|" : "",
-		    name);
+
+	bool is_saved;
+
+	if (i == 0)
+		is_saved = copy_artifact(o, name, text,
+		    jtext_child(file, "task"));
+	else
+		is_saved = save(o, name, text, strlen(text));
+	if (is_saved && remember(o, name, ""))
+		buf_printf(&o->files, "%s%s", text_if(number > 1, "|"), name);
 	else
 		(void)snprintf(o->error, sizeof(o->error), "cannot copy "
 		    "%.300s: %s", i == 0 ? text : name, strerror(errno));
-	mem_free(text);
 }
 
 int
 output_save_row(struct output *o, int64_t task, const char *name,
     const char *files)
 {
-	struct jtext_iter	 it;
-	struct jtext		 file;
-	struct buf		 b;
-	bool			 is_ok = true;
+	struct jtext_iter it;
+	struct jtext file;
+	SCOPED_BUF struct buf list = { .max = 4 * INPUT_BYTES_MAX };
 
-	buf_init(&b, 4 * INPUT_BYTES_MAX);
 	buf_reset(&o->files);
 	o->error[0] = '\0';
 	o->task = task;
 	o->linked_task = 0;
 	o->is_purged = false;
-	if (files != NULL && (is_ok = jtext_clean(files, strlen(files),
-	    &b) == 0)) {
-		jtext_iter_init(&it, jtext_of(&b));
+	if (files != NULL) {
+		if (jtext_clean(files, strlen(files), &list) != 0)
+			return output_fail(o->batch);
+		jtext_iter_init(&it, jtext_of(&list));
 		for (int n = 1; jtext_iter_next(&it, NULL, &file); n++)
 			save_file(o, name, n, file);
 	}
-	buf_done(&b);
-	return is_ok && remember(o, name, o->error[0] != '\0' || o->is_purged ?
-	    "//" : "/") ? 0 : output_fail(o->batch);
+	if (!remember(o, name, o->error[0] != '\0' ||
+	    o->is_purged ? "//" : "/"))
+		return output_fail(o->batch);
+	return 0;
 }
 
 bool
 output_digest(const struct output *o, const char *path, char *ret)
 {
-	int		 fd = open_plain(o->dir, path);
-	const bool	 is_ok = fd != -1 &&
-			    sha256_file(fd, NULL, NULL, ret) == 0;
+	SCOPED_FD int fd = open_plain(o->dir, path);
 
-	fd_close(&fd);
-	return is_ok;
+	return fd != -1 && sha256_file(fd, NULL, NULL, ret) == 0;
 }
 
 static bool
 copy_within(const struct output *o, const char *from, const char *name)
 {
-	struct content	 c = { .fd = open_plain(o->dir, from) };
-	const bool	 is_done = c.fd != -1 && save_content(o, name, &c);
+	SCOPED_FD int fd = open_plain(o->dir, from);
 
-	fd_close(&c.fd);
-	return is_done;
+	return fd != -1 && save_content(o, name, &(struct content){ .fd = fd });
 }
 
 /* Two rows may have equal files, so one that a row has taken is copied. */
@@ -551,7 +591,7 @@ bool
 output_adopt(struct output *o, const char *from, const char *name,
     bool may_move)
 {
-	bool	 is_done = strcmp(from, name) == 0;
+	bool is_done = strcmp(from, name) == 0;
 
 	if (!is_done && may_move &&
 	    tfind(from, &o->names, compare_names) == NULL)
@@ -559,8 +599,10 @@ output_adopt(struct output *o, const char *from, const char *name,
 		    output_rename(o, from, name);
 	else if (!is_done)
 		is_done = copy_within(o, from, name);
-	return is_done && remember(o, name, "") && buf_printf(&o->files, "%s%s",
-	    buf_left(&o->files) > 0 ? "|" : "", name) == 0;
+	if (!is_done || !remember(o, name, ""))
+		return false;
+	return buf_printf(&o->files, "%s%s",
+	    text_if(buf_left(&o->files) > 0, "|"), name) == 0;
 }
 
 bool
@@ -605,16 +647,13 @@ output_set_aside_former(const struct output *o, const char *name)
 void
 output_set_aside_stale(struct output *o)
 {
-	DIR		*dir = opendir(o->batch->out);
-	struct dirent	*e;
+	SCOPED(output_close_dir) DIR *dir = opendir(o->batch->out);
 
-	while (dir != NULL && (e = readdir(dir)) != NULL)
+	for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;)
 		if (is_of_row(o, e->d_name, "/") &&
 		    !output_has_name(o, e->d_name) &&
 		    fnmatch("index*.html", e->d_name, 0) != 0)
 			(void)output_set_aside(o, e->d_name);
-	if (dir != NULL)
-		(void)closedir(dir);
 	/* It is empty if the files of purged rows have only passed through. */
 	(void)unlinkat(o->dir, "replaced", AT_REMOVEDIR);
 }
@@ -622,28 +661,28 @@ output_set_aside_stale(struct output *o)
 FILE *
 output_begin_listing(const struct output *o)
 {
-	int	 fd = open_part(o, LISTING_PART);
-	FILE	*file = fd != -1 ? fdopen(fd, "w") : NULL;
-
-	if (file == NULL)
-		fd_close(&fd);
-	return file;
+	return open_stream(open_part(o, LISTING_PART), "w");
 }
 
 /* People work in the answers, so a file that is not as we left it is kept. */
 static bool
 keep_edited(const struct output *o, const char *name)
 {
-	char	 path[NAME_MAX], stamp[STAMP_MAX];
-	bool	 is_written;
-	int	 fd;
+	char path[NAME_MAX], stamp[STAMP_MAX];
 
 	(void)snprintf(path, sizeof(path), ".%s.stamp", name);
-	if ((!is_as_stamped(o, name) && !output_set_aside(o, name)) ||
-	    !read_stamp(o, LISTING_PART, stamp) ||
-	    (fd = open_part(o, path)) == -1)
+	if (!is_as_stamped(o, name) && !output_set_aside(o, name))
 		return false;
-	is_written = fd_write_all(fd, stamp, strlen(stamp)) == 0;
+	if (!read_stamp(o, LISTING_PART, stamp))
+		return false;
+
+	const int fd = open_part(o, path);
+
+	if (fd == -1)
+		return false;
+
+	const bool is_written = fd_write_all(fd, stamp, strlen(stamp)) == 0;
+
 	return close(fd) == 0 && is_written;
 }
 
@@ -652,12 +691,15 @@ output_end_listing(struct output *o, FILE *file, const char *name,
     bool keeps_edits)
 {
 	/* It may replace the only copy of an answer. */
-	const bool	 is_synced = fflush(file) == 0 &&
-			    fsync(fileno(file)) == 0;
+	const bool is_synced = fflush(file) == 0 && fsync(fileno(file)) == 0;
 
-	return fclose(file) != 0 || !is_synced || !remember(o, name, "") ||
-	    (keeps_edits && !keep_edited(o, name)) ||
-	    !output_rename(o, LISTING_PART, name) ? output_fail(o->batch) : 0;
+	if (fclose(file) != 0 || !is_synced || !remember(o, name, ""))
+		return output_fail(o->batch);
+	if (keeps_edits && !keep_edited(o, name))
+		return output_fail(o->batch);
+	if (!output_rename(o, LISTING_PART, name))
+		return output_fail(o->batch);
+	return 0;
 }
 
 int
@@ -666,7 +708,9 @@ output_open(struct output *o, struct batch *b)
 	*o = (struct output){ .batch = b };
 	buf_init(&o->files, INPUT_BYTES_MAX);
 	o->dir = open(b->out, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	return o->dir == -1 ? output_fail(b) : 0;
+	if (o->dir == -1)
+		return output_fail(b);
+	return 0;
 }
 
 void

@@ -13,11 +13,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "common/text.h"
 #include "frontend/batch/batch.h"
 #include "frontend/lib/advice/again.h"
+#include "frontend/lib/command/json_text.h"
 #include "frontend/lib/report/progress.h"
 
 #define TRAILER		"<!-- payonce %016llx -->\n"
@@ -53,20 +57,27 @@ put_bytes(struct page *p, const char *s, size_t len)
 }
 
 /* In a URL's path, everything but unreserved characters is percent-encoded. */
+static bool
+needs_escape(unsigned char c, bool is_path)
+{
+	if (!is_path)
+		return strchr("&<>\"'", c) != NULL;
+	return !(c < 128 && isalnum(c)) && strchr("-._~/", c) == NULL;
+}
+
 static void
 put_escaped(struct page *p, const char *s, bool is_path)
 {
-	char	 code[8];
+	char code[8];
 
 	for (; s != NULL && *s != '\0'; s++) {
-		const unsigned char	 c = (unsigned char)*s;
+		const unsigned char c = (unsigned char)*s;
 
-		if (is_path ? (c < 128 && isalnum(c)) || strchr("-._~/", c) :
-		    strchr("&<>\"'", c) == NULL)
-			put_bytes(p, s, 1);
-		else
+		if (needs_escape(c, is_path))
 			put_bytes(p, code, (size_t)snprintf(code, sizeof(code),
 			    is_path ? "%%%02X" : "&#%d;", c));
+		else
+			put_bytes(p, s, 1);
 	}
 }
 
@@ -94,12 +105,13 @@ put(struct page *p, const char *markup, ...)
 static bool
 is_replaceable(const struct output *o, const char *name)
 {
-	FILE		*file = output_open_file(o->dir, name, O_RDONLY);
-	char		*line = NULL, trailer[64];
-	uint64_t	 digest = SHEET_DIGEST;
-	size_t		 cap = 0;
-	ssize_t		 len;
-	bool		 is_ours = false;
+	SCOPED_FILE FILE *file = output_open_file(o->dir, name, O_RDONLY);
+	SCOPED_LINE char *line = NULL;
+	char trailer[64];
+	uint64_t digest = SHEET_DIGEST;
+	size_t cap = 0;
+	ssize_t len;
+	bool is_ours = false;
 
 	if (file == NULL)
 		return errno == ENOENT;
@@ -109,8 +121,6 @@ is_replaceable(const struct output *o, const char *name)
 		is_ours = strcmp(line, trailer) == 0;
 		digest = sheet_digest(digest, line, (size_t)len);
 	}
-	free(line);
-	(void)fclose(file);
 	return is_ours;
 }
 
@@ -118,46 +128,45 @@ is_replaceable(const struct output *o, const char *name)
 static void
 put_order(struct page *p, const char *folder)
 {
-	const bool	 is_short = again_is_stored();
-	char		*path = mem_printf("%s%s", *folder == '-' ? "./" : "",
-			    folder);
-	char		*word = path != NULL ? words_quote(path) : NULL;
+	const bool is_short = again_is_stored();
+	SCOPED_TEXT char *path =
+	    mem_printf("%s%s", text_if(*folder == '-', "./"), folder);
+	SCOPED_TEXT char *word = words_quote(path);
 
-	p->has_failed |= word == NULL;
 	put(p, "<aside id=order aria-label=\"Your choices\" data-command=\""
 	    "%t%t\" hidden><p><b id=price role=status></b> <label for=command>",
-	    is_short ? "payonce batch " : "", is_short ? word : "");
-	put(p, is_short ? "The batch's owner runs this in the directory above "
-	    "“<bdi>%t</bdi>”. It asks before it buys." : "The batch's owner "
-	    "adds this to the command that made “<bdi>%t</bdi>”.", folder);
+	    text_if(is_short, "payonce batch "), text_if(is_short, word));
+	if (is_short)
+		put(p, "The batch's owner runs this in the directory above "
+		    "“<bdi>%t</bdi>”. It asks before it buys.", folder);
+	else
+		put(p, "The batch's owner adds this to the command that made "
+		    "“<bdi>%t</bdi>”.", folder);
 	put(p, "</label></p><textarea id=command rows=2 readonly></textarea>"
 	    "<p><button id=copy>Copy</button> <button id=reset>Undo choices"
 	    "</button></p></aside>\n");
-	mem_free(word);
-	mem_free(path);
 }
 
 static void
 put_head(struct page *p, const char *folder)
 {
-	const struct batch	*b = p->output->batch;
-	char			*money = job_money(b->cli, b->job.id);
-	char			 count[96];
+	const struct batch *b = p->output->batch;
+	SCOPED_TEXT char *money = job_money(b->cli, b->job.id);
+	char count[96];
 
-	(void)snprintf(count, sizeof(count), "%zu of %zu row%s a result",
-	    b->folder.succeeded, b->job.members, b->job.members == 1 ? " has" :
-	    "s have");
+	(void)snprintf(count, sizeof(count), "%zu of %zu %s a result",
+	    b->folder.succeeded, b->job.members,
+	    plural(b->job.members, "row has", "rows have"));
 	put(p, "<!DOCTYPE html>\n<html lang=en><head><meta charset=utf-8>"
 	    "<meta name=viewport content=\"width=device-width, "
 	    "initial-scale=1\"><title>%t</title><link rel=icon href=\"data:,\">"
 	    "<style>\n", folder);
 	put_bytes(p, page_style, strlen(page_style));
 	put(p, "</style></head><body>\n<header><h1 dir=auto>%t</h1><p>%t · "
-	    "<b id=total>%t</b>%t%t</p>", folder, count, money != NULL &&
-	    money[0] != '\0' ? money : "nothing spent",
-	    b->model != NULL ? " · " : "", b->model);
+	    "<b id=total>%t</b>%t%t</p>", folder, count,
+	    text_filled_or(money, "nothing spent"),
+	    text_if(b->model != NULL, " · "), b->model);
 	p->has_failed |= money == NULL;
-	mem_free(money);
 	if (b->prompt.text != NULL)
 		put(p, "<p class=prompt dir=auto>%t</p>", b->prompt.text);
 	put(p, "<div id=tools hidden><input id=search type=search aria-label="
@@ -178,23 +187,25 @@ put_head(struct page *p, const char *folder)
 int
 page_begin(struct output *o, struct page **ret)
 {
-	struct batch	*b = o->batch;
-	char		 path[PATH_MAX];
-	struct page	*p;
+	struct batch *b = o->batch;
+	char path[PATH_MAX];
 
 	(void)strlcpy(b->folder.page, "index.html", sizeof(b->folder.page));
 	for (int n = 2; !is_replaceable(o, b->folder.page) && n < 1000; n++)
 		(void)snprintf(b->folder.page, sizeof(b->folder.page),
 		    "index_%d.html", n);
 	if (!is_replaceable(o, b->folder.page) ||
-	    realpath(b->out, path) == NULL ||
-	    (p = mem_alloc(sizeof(*p))) == NULL)
+	    realpath(b->out, path) == NULL)
 		return output_fail(b);
-	*p = (struct page){ .output = o, .digest = SHEET_DIGEST };
-	if ((p->file = output_begin_listing(o)) == NULL) {
-		mem_free(p);
+
+	FILE *file = output_begin_listing(o);
+
+	if (file == NULL)
 		return output_fail(b);
-	}
+
+	struct page *p = mem_alloc(sizeof(*p));
+
+	*p = (struct page){ .output = o, .file = file, .digest = SHEET_DIGEST };
 	put_head(p, basename(path));
 	*ret = p;
 	return 0;
@@ -207,33 +218,29 @@ page_begin(struct output *o, struct page **ret)
 static bool
 put_cells(struct page *p, const struct slot *s, const char *name)
 {
-	const struct batch	*b = p->output->batch;
-	struct jtext_iter	 it;
-	struct jtext		 own = { "[]", 2 }, v;
-	bool			 has_cell = false;
+	const struct batch *b = p->output->batch;
+	struct jtext_iter it;
+	struct jtext own = { "[]", 2 }, v;
+	bool has_cell = false;
 
 	p->has_failed |= answers_read_cells(b, s, &p->cells, &p->cells_cap,
 	    &own) != 0;
 	jtext_iter_init(&it, own);
 	put(p, "<dl>");
 	for (size_t n = 0; jtext_iter_next(&it, NULL, &v); n++) {
-		char	*text = NULL;
-		bool	 is_cut;
-
 		if (!b->sheet.facts[n].is_shown || jtext_type(v) == JTEXT_NULL)
 			continue;
-		if (jtext_dup_text(v, &text) != 0) {
-			p->has_failed = true;
-			continue;
-		}
-		if ((is_cut = strlen(text) > CELL_BYTES))
+
+		SCOPED_TEXT char *text = json_text_dup(v);
+		const bool is_cut = strlen(text) > CELL_BYTES;
+
+		if (is_cut)
 			text[text_valid_len(text, CELL_BYTES)] = '\0';
 		if (strchr("{[", *text) == NULL && strcmp(text, name) != 0) {
 			put(p, "<dt>%t<dd dir=auto>%t%t", b->sheet.columns[n],
-			    text, is_cut ? "…" : "");
+			    text, text_if(is_cut, "…"));
 			has_cell = true;
 		}
-		mem_free(text);
 	}
 	put(p, "</dl>");
 	return has_cell;
@@ -277,11 +284,14 @@ page_begin_row(struct page *p, const struct slot *s, const PGresult *res,
 static void
 put_file(struct page *p, const char *path, const char *row, const char *take)
 {
-	const char	*dot = strrchr(path, '.');
-	const char	*type = dot != NULL ? dot + 1 : "";
-	const char	*player = fill_is_listed(CLIPS, type) ? "video" :
-			    fill_is_listed(SOUNDS, type) ? "audio" : NULL;
+	const char *dot = strrchr(path, '.');
+	const char *type = dot != NULL ? dot + 1 : "";
+	const char *player = NULL;
 
+	if (fill_is_listed(CLIPS, type))
+		player = "video";
+	else if (fill_is_listed(SOUNDS, type))
+		player = "audio";
 	if (fill_is_listed(PICTURES, type))
 		put(p, "<img loading=lazy src=\"%u\" alt=\"%t, take %t\">",
 		    path, row, take);
@@ -305,26 +315,29 @@ put_choice(struct page *p, const PGresult *res, int row, const char *take,
 void
 page_put_take(struct page *p, const PGresult *res, int row, const char *files)
 {
-	const char	*take = db_text(res, row, "take");
-	const char	*status = db_text(res, row, "status");
-	const char	*fault = db_text(res, row, "fault");
-	const bool	 is_current = db_bool(res, row, "is_current");
-	const bool	 is_paid = strcmp(status, "SUCCEEDED") == 0;
-	char		 path[2 * NAME_MAX], money[64];
+	const char *take = db_text(res, row, "take");
+	const char *status = db_text(res, row, "status");
+	const char *fault = db_text(res, row, "fault");
+	const bool is_current = db_bool(res, row, "is_current");
+	const bool is_paid = strcmp(status, "SUCCEEDED") == 0;
+	char path[2 * NAME_MAX], money[64];
 
 	words_money(db_text(res, row, "cost"), db_text(res, row, "currency"),
 	    money, sizeof(money));
-	put(p, "<figure%t>", is_current ? " class=current" : "");
-	put_choice(p, res, row, take, is_current ? " checked" :
-	    db_bool(res, row, "may_choose") ? "" : " disabled");
+	put(p, "<figure%t>", text_if(is_current, " class=current"));
+	if (is_current)
+		put_choice(p, res, row, take, " checked");
+	else
+		put_choice(p, res, row, take,
+		    text_if(!db_bool(res, row, "may_choose"), " disabled"));
 	put(p, " <b>Take %t</b>%t <span>%t%t%t</span></label>", take,
-	    is_current ? " current" : "",
-	    db_bool(res, row, "is_estimate") && money[0] ? "about " : "",
-	    money[0] != '\0' ? money : "cost unknown",
-	    db_bool(res, row, "is_earlier") ? " · earlier request" : "");
+	    text_if(is_current, " current"),
+	    text_if(db_bool(res, row, "is_estimate") && money[0], "about "),
+	    text_filled_or(money, "cost unknown"),
+	    text_if(db_bool(res, row, "is_earlier"), " · earlier request"));
 	if (!is_paid || fault != NULL)
-		put(p, "<p class=problem dir=auto><b>%t</b> %t</p>", fault !=
-		    NULL ? "unusable" : words_status(status),
+		put(p, "<p class=problem dir=auto><b>%t</b> %t</p>",
+		    fault != NULL ? "unusable" : words_status(status),
 		    db_text(res, row, "error"));
 	else if (*files == '\0')
 		put(p, "<p class=problem>This folder does not have the file."

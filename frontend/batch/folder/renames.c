@@ -76,16 +76,17 @@ renames_accept(const struct output *o, struct rename *v, size_t count)
 	for (size_t i = 0; i < count; i++)
 		examine(o, &v[i]);
 	for (size_t i = 0; i < count; i++) {
-		const struct rename	*group = find_group(&v[i]);
-		const struct record	*e = file_index_find(o->contents,
-					    v[i].task);
+		const struct rename *group = find_group(&v[i]);
+		const struct record *e =
+		    file_index_find(o->contents, v[i].task);
 
 		if (!group->is_confirmed || group->is_refuted)
 			continue;
-		if (v[i].row != NULL ?
-		    !file_index_rename(o->contents, e, v[i].row) :
-		    !file_index_put(o->contents, e->task, e->files,
-		    PLACEMENT_FORMER))
+		if (v[i].row == NULL) {
+			if (!file_index_put(o->contents, e->task, e->files,
+			    PLACEMENT_FORMER))
+				return false;
+		} else if (!file_index_rename(o->contents, e, v[i].row))
 			return false;
 	}
 	return true;

@@ -11,11 +11,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/sha256.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/folder/tree.h"
@@ -43,9 +45,9 @@ adopt_unindexed(struct output *o, struct file_index *contents, int64_t task,
 {
 	static const char *const extensions[] = { "png", "jpg", "webp", "mp4",
 	    "mp3", "wav" };
-	char			 path[2 * NAME_MAX], digest[SHA256_TEXT];
+	char path[2 * NAME_MAX], digest[SHA256_TEXT];
 
-	for (size_t i = 0; i < sizeof(extensions) / sizeof(*extensions); i++) {
+	for (size_t i = 0; i < countof(extensions); i++) {
 		(void)snprintf(path, sizeof(path), "%s%s.%s", o->prefix,
 		    basename(row), extensions[i]);
 		if (output_digest(o, path, digest) &&
@@ -56,14 +58,28 @@ adopt_unindexed(struct output *o, struct file_index *contents, int64_t task,
 	return true;
 }
 
+static bool
+save_or_restore(struct output *o, struct file_index *contents, int64_t task,
+    const char *name, const char *files)
+{
+	if (output_save_row(o, task, name, files) != 0)
+		return false;
+	if (!o->is_purged && o->error[0] == '\0')
+		return file_index_note(contents, task);
+	if (file_index_has_record(contents, task))
+		return file_index_restore(contents, task, name) >= 0;
+	if (buf_left(&o->files) == 0)
+		return adopt_unindexed(o, contents, task, name);
+	return true;
+}
+
 bool
 take_files_save(struct output *o, struct file_index *contents,
     const PGresult *res, int row)
 {
-	const char	*name = db_text(res, row, "name");
-	const char	*files = db_text(res, row, "files");
-	const int64_t	 task = db_i64(res, row, "task", 0);
-	bool		 is_ok;
+	const char *name = db_text(res, row, "name");
+	const char *files = db_text(res, row, "files");
+	const int64_t task = db_i64(res, row, "task", 0);
 
 	buf_reset(&o->files);
 	if (files == NULL)
@@ -71,13 +87,9 @@ take_files_save(struct output *o, struct file_index *contents,
 	(void)snprintf(o->prefix, sizeof(o->prefix), REPLACED "%s-",
 	    db_text(res, row, "take"));
 	(void)mkdirat(o->dir, REPLACED, 0777);
-	is_ok = output_save_row(o, task, name, files) == 0;
-	if (is_ok && !o->is_purged && o->error[0] == '\0')
-		is_ok = file_index_note(contents, task);
-	else if (is_ok && file_index_has_record(contents, task))
-		is_ok = file_index_restore(contents, task, name) >= 0;
-	else if (is_ok && buf_left(&o->files) == 0)
-		is_ok = adopt_unindexed(o, contents, task, name);
+
+	const bool is_ok = save_or_restore(o, contents, task, name, files);
+
 	o->prefix[0] = '\0';
 	return is_ok;
 }
@@ -94,9 +106,11 @@ compare_sizes(const void *a, const void *b)
 static int
 compare_spares(const void *a, const void *b)
 {
-	const int	 order = compare_sizes(a, b);
+	const int order = compare_sizes(a, b);
 
-	return order != 0 ? order : strcmp(((const struct spare *)a)->digest,
+	if (order != 0)
+		return order;
+	return strcmp(((const struct spare *)a)->digest,
 	    ((const struct spare *)b)->digest);
 }
 
@@ -116,38 +130,45 @@ static bool
 list_spares(struct output *o, const char *folder, const char *pattern,
     struct buf *list)
 {
-	char		 path[PATH_MAX];
-	struct spare	 s;
-	struct dirent	*e;
-	DIR		*dir;
-	bool		 is_ok = true;
+	char path[PATH_MAX];
+	struct spare s;
 
 	(void)snprintf(path, sizeof(path), "%s/%s", o->batch->out, folder);
-	if ((dir = opendir(path)) == NULL)
+
+	SCOPED(output_close_dir) DIR *dir = opendir(path);
+
+	if (dir == NULL)
 		return errno == ENOENT;
-	while (is_ok && (e = readdir(dir)) != NULL) {
+	for (struct dirent *e; (e = readdir(dir)) != NULL;) {
 		(void)snprintf(s.path, sizeof(s.path), "%s%s", folder,
 		    e->d_name);
 		if (fnmatch(pattern, e->d_name, FNM_EXTMATCH) == 0 &&
 		    !output_has_name(o, s.path) && read_size(o, s.path, &s) &&
 		    output_digest(o, s.path, s.digest))
-			is_ok = buf_put(list, &s, sizeof(s)) == 0;
+			buf_put(list, &s, sizeof(s));
 	}
-	(void)closedir(dir);
-	return is_ok;
+	return buf_status(list) == 0;
 }
 
 static void
 remove_copies_of(const void *item, void *arg)
 {
-	const struct spares	*all = arg;
-	const char		*path = item;
-	struct spare		 key, *s;
+	const struct spares *all = arg;
+	const char *path = item;
+	struct spare key;
 
-	if (!read_size(all->output, path, &key) || bsearch(&key, all->v,
-	    all->count, sizeof(key), compare_sizes) == NULL ||
-	    !output_digest(all->output, path, key.digest) || (s = bsearch(&key,
-	    all->v, all->count, sizeof(key), compare_spares)) == NULL)
+	if (!read_size(all->output, path, &key))
+		return;
+	/* Most files are ruled out by their size, without being read. */
+	if (!bsearch(&key, all->v, all->count, sizeof(key), compare_sizes))
+		return;
+	if (!output_digest(all->output, path, key.digest))
+		return;
+
+	struct spare *s = bsearch(&key, all->v, all->count, sizeof(key),
+	    compare_spares);
+
+	if (s == NULL)
 		return;
 	while (s > all->v && compare_spares(s - 1, &key) == 0)
 		s--;
@@ -161,11 +182,10 @@ remove_copies_of(const void *item, void *arg)
 bool
 take_files_remove_copies(struct output *o, const struct file_index *contents)
 {
-	struct spares	 all = { .output = o };
-	struct buf	 list;
-	bool		 is_ok;
+	struct spares all = { .output = o };
+	SCOPED_BUF struct buf list = { .max = SIZE_MAX / 4 };
+	bool is_ok;
 
-	buf_init(&list, SIZE_MAX / 4);
 	/*
 	 * After a new --name, earlier releases left the numbered files too.
 	 * Once the directory has an index, such a file is the user's own copy.
@@ -180,7 +200,6 @@ take_files_remove_copies(struct output *o, const struct file_index *contents)
 		qsort(all.v, all.count, sizeof(*all.v), compare_spares);
 		tree_walk(o->names, remove_copies_of, &all);
 	}
-	buf_done(&list);
 	(void)unlinkat(o->dir, REPLACED, AT_REMOVEDIR);
 	return is_ok;
 }
