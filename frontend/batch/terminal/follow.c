@@ -4,9 +4,11 @@
 #include <poll.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/mono.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/batch/job/early_stop.h"
 #include "frontend/batch/terminal/preview.h"
@@ -24,7 +26,7 @@ erase(size_t lines)
 {
 	if (lines > 0)
 		(void)printf("%s\033[%zuA\033[J",
-		    wait_is_interrupted() ? "\r" : "", lines);
+		    text_if(wait_is_interrupted(), "\r"), lines);
 }
 
 /* Whether these rows have stopped for one error, which the advice repeats. */
@@ -43,12 +45,15 @@ share_error(const PGresult *res)
 static size_t
 draw(struct batch *b, const struct progress *p, size_t drawn, bool is_last)
 {
-	PGresult	*res = p->failed + p->parked + p->unusable == 0 ?
-	    NULL : db_query(b->cli, sql_batch_problems, 2,
-	    (const char *[]){ b->job.id, b->job.began });
-	struct table	*t = table_new();
-	const bool	 has_errors = !is_last || !share_error(res);
-	size_t		 lines = 0;
+	SCOPED_ROWS PGresult *res = NULL;
+
+	if (p->failed + p->parked + p->unusable > 0)
+		res = db_query(b->cli, sql_batch_problems, 2,
+		    (const char *[]){ b->job.id, b->job.began });
+
+	SCOPED(table_free) struct table *t = table_new();
+	const bool has_errors = !is_last || !share_error(res);
+	size_t lines = 0;
 
 	table_column(t, "ROW", COLUMN_SHRINK);
 	table_column(t, "TASK", COLUMN_RIGHT);
@@ -56,22 +61,22 @@ draw(struct batch *b, const struct progress *p, size_t drawn, bool is_last)
 	if (has_errors)
 		table_column(t, "ERROR", COLUMN_SHRINK);
 	for (int i = 0; i < PQntuples(res); i++) {
-		const char	*status = db_text(res, i, "status");
-		const char	*fault = db_text(res, i, "fault");
+		const char *status = db_text(res, i, "status");
+		const char *fault = db_text(res, i, "fault");
 
 		table_cell(t, COLOUR_BOLD, db_text(res, i, "name"));
 		table_cell(t, COLOUR_NONE, db_text(res, i, "task_id"));
-		table_cell(t, fault != NULL ? COLOUR_RED :
-		    words_status_colour(status), fault != NULL ? fault :
-		    words_status(status));
+		if (fault != NULL)
+			table_cell(t, COLOUR_RED, fault);
+		else
+			table_cell(t, words_status_colour(status),
+			    words_status(status));
 		if (has_errors)
 			table_cell(t, COLOUR_NONE, db_text(res, i, "why"));
 	}
 	erase(drawn);
 	if (PQntuples(res) > 0 && table_print(t, b->cli, stdout) == 0)
 		lines = table_rows(t) + 1;
-	table_free(&t);
-	PQclear(res);
 	return lines + watch_summary(b->cli, b->job.id, p);
 }
 
@@ -116,17 +121,17 @@ print_warning(const struct batch *b, size_t *lines, const char *text)
 {
 	erase(*lines);
 	*lines = 0;
-	term_wrap(b->cli, b->cli->is_json ? stderr : stdout, "warning ",
-	    "        ", text);
+	term_wrap(b->cli, batch_text_stream(b), "warning ", "        ", text);
 }
 
 static void
 warn_of_costs(struct batch *b, size_t *lines)
 {
-	PGresult	*res = b->job.has_named_corrections ? NULL :
-			    comparison_corrections(b->cli, b->job.id);
-	char		 text[LIMITS_TEXT_MAX];
+	SCOPED_ROWS PGresult *res = NULL;
+	char text[LIMITS_TEXT_MAX];
 
+	if (!b->job.has_named_corrections)
+		res = comparison_corrections(b->cli, b->job.id);
 	if (!b->job.has_named_fees && limit_read_fees(b, text)) {
 		b->job.has_named_fees = true;
 		print_warning(b, lines, text);
@@ -135,7 +140,6 @@ warn_of_costs(struct batch *b, size_t *lines)
 		b->job.has_named_corrections = true;
 		print_warning(b, lines, db_text(res, i, "note"));
 	}
-	PQclear(res);
 }
 
 /*
@@ -218,11 +222,11 @@ watch(struct batch *b, struct collector *c, size_t *lines,
 static int
 finish(struct batch *b, struct collector *c, struct progress *p)
 {
-	struct progress	 before = { .open = 0 };
+	struct progress before = { .open = 0 };
 
-	if ((!is_collected(b) && progress_read(b->cli, b->job.id,
-	    &before) != 0) ||
-	    collect_finish(c) != 0 || progress_read(b->cli, b->job.id, p) != 0)
+	if (!is_collected(b) && progress_read(b->cli, b->job.id, &before) != 0)
+		return EXIT_CODE_FAILED;
+	if (collect_finish(c) != 0 || progress_read(b->cli, b->job.id, p) != 0)
 		return EXIT_CODE_FAILED;
 	if (!is_collected(b) && p->open < before.open)
 		*p = before;
@@ -260,21 +264,27 @@ stop_buying(struct batch *b, size_t *lines, struct progress *held)
 	return instance_stop_buying(b->cli, b->real);
 }
 
+static void
+close_collector(struct collector **c)
+{
+	collect_close(*c);
+}
+
 int
 follow_batch(struct batch *b)
 {
-	struct cli		*cli = b->cli;
-	struct collector	*c = NULL;
-	struct progress		 p, held = { .refusal = REFUSED_NOTHING };
-	size_t			 lines = 0;
-	int			 rc = EXIT_CODE_FAILED;
+	struct cli *cli = b->cli;
+	SCOPED(close_collector) struct collector *c = NULL;
+	struct progress p, held = { .refusal = REFUSED_NOTHING };
+	size_t lines = 0;
 
 	wait_catch_signals();
-	if (collect_open(b, &c) != 0 ||
-	    watch(b, c, &lines, &held) != 0 ||
-	    (b->real != NULL && stop_buying(b, &lines, &held) != 0) ||
-	    finish(b, c, &p) != 0)
-		goto out;
+	if (collect_open(b, &c) != 0 || watch(b, c, &lines, &held) != 0)
+		return EXIT_CODE_FAILED;
+	if (b->real != NULL && stop_buying(b, &lines, &held) != 0)
+		return EXIT_CODE_FAILED;
+	if (finish(b, c, &p) != 0)
+		return EXIT_CODE_FAILED;
 	/* The batch's own hold has replaced the one that stopped it. */
 	if (held.obstacle[0] != '\0') {
 		(void)strlcpy(p.obstacle, held.obstacle, sizeof(p.obstacle));
@@ -305,10 +315,7 @@ follow_batch(struct batch *b)
 		savings_print(b);
 	}
 	b->terminal.is_closed = true;
-	if ((rc = early_stop_end(b)) == 0 &&
-	    b->folder.succeeded != b->job.members)
-		rc = EXIT_CODE_FAILED;
-out:
-	collect_close(c);
-	return rc;
+	if (early_stop_end(b) != 0 || b->folder.succeeded != b->job.members)
+		return EXIT_CODE_FAILED;
+	return 0;
 }

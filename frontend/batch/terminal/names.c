@@ -6,9 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/batch/batch.h"
+#include "frontend/lib/command/json_text.h"
 
 enum { SUGGESTED_NAME_MAX = 60 };
 
@@ -25,52 +29,53 @@ static const char	bought_sql[] =
 static char *
 describe_input(const char *input)
 {
-	static const char	 start[] = "\"from\":\"attachment:";
-	char			*copy = mem_strdup(input), *at = copy, *brief;
+	static const char start[] = "\"from\":\"attachment:";
+	SCOPED_TEXT char *copy = mem_strdup(input);
 
-	while (at != NULL && (at = strstr(at, start)) != NULL) {
-		const size_t	 len = strspn(at += strlen(start),
-				    "0123456789abcdef");
+	for (char *at = copy; (at = strstr(at, start)) != NULL;) {
+		const size_t len =
+		    strspn(at += strlen(start), "0123456789abcdef");
 
 		if (at[len] == '/')
 			memmove(at, at + len + 1, strlen(at + len));
 	}
-	brief = copy != NULL ? term_brief(copy, 400) : NULL;
-	mem_free(copy);
-	return brief;
+	return term_brief(copy, 400);
 }
 
 int
 names_find(struct batch *b, const char *const *params)
 {
-	struct batch_terminal	*t = &b->terminal;
-	const struct slot	*s;
-	PGresult		*res;
+	struct batch_terminal *t = &b->terminal;
 
 	if (t->nnames > NAMES_SHOWN)
 		return 0;
-	if ((res = db_query(b->cli, bought_sql, 5, params)) == NULL)
+
+	SCOPED_ROWS PGresult *res = db_query(b->cli, bought_sql, 5, params);
+
+	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	if (t->first_input == NULL && PQntuples(res) > 0)
 		t->first_input = describe_input(db_text(res, 0, "input"));
-	for (int i = 0; i < PQntuples(res) && t->nnames <= NAMES_SHOWN; i++)
-		if ((s = rows_find(b, db_i64(res, i, "line", 0))) != NULL)
+	for (int i = 0; i < PQntuples(res) && t->nnames <= NAMES_SHOWN; i++) {
+		const struct slot *s = rows_find(b, db_i64(res, i, "line", 0));
+
+		if (s != NULL)
 			t->names[t->nnames++] = s->name;
-	PQclear(res);
+	}
 	return 0;
 }
 
 void
 names_print(const struct batch *b, FILE *out)
 {
-	const struct batch_terminal	*t = &b->terminal;
-	char	 list[(NAMES_SHOWN + 1) * (ROW_NAME_MAX + 2)];
+	const struct batch_terminal *t = &b->terminal;
+	char list[(NAMES_SHOWN + 1) * (ROW_NAME_MAX + 2)];
 
 	if (t->first_input == NULL)
 		return;
-	(void)strlcpy(list, t->nnames == 1 ? "row " : "rows ", sizeof(list));
+	(void)snprintf(list, sizeof(list), "row%s ", plural_s(t->nnames));
 	for (size_t i = 0; i < t->nnames && i < NAMES_SHOWN; i++) {
-		(void)strlcat(list, i > 0 ? ", " : "", sizeof(list));
+		(void)strlcat(list, text_if(i > 0, ", "), sizeof(list));
 		(void)strlcat(list, t->names[i], sizeof(list));
 	}
 	if (t->nnames > NAMES_SHOWN)
@@ -89,41 +94,46 @@ compare_names(const void *a, const void *b)
 static bool
 add_name(void **tree, struct jtext cells, size_t column)
 {
-	struct jtext_iter	 it;
-	struct jtext		 v;
-	char			 name[ROW_NAME_MAX + 1] = "", *text = NULL;
-	char			**node = NULL;
+	struct jtext_iter it;
+	struct jtext v;
+	char name[ROW_NAME_MAX + 1];
 
 	jtext_iter_init(&it, cells);
 	for (size_t n = 0; n <= column; n++)
 		if (!jtext_iter_next(&it, NULL, &v))
 			return false;
-	if (v.len <= SUGGESTED_NAME_MAX && (jtext_type(v) == JTEXT_STRING ||
-	    jtext_type(v) == JTEXT_NUMBER) && jtext_dup_text(v, &text) == 0)
-		key_put_name(text, name);
-	mem_free(text);
-	if ((text = name[0] != '\0' ? mem_strdup(name) : NULL) != NULL)
-		node = tsearch(text, tree, compare_names);
-	if (node != NULL && *node == text)
+	if (v.len > SUGGESTED_NAME_MAX ||
+	    (jtext_type(v) != JTEXT_STRING && jtext_type(v) != JTEXT_NUMBER))
+		return false;
+
+	SCOPED_TEXT char *text = json_text_dup(v);
+
+	key_put_name(text, name);
+	if (name[0] == '\0')
+		return false;
+
+	char *copy = mem_strdup(name);
+	char **node = tsearch(copy, tree, compare_names);
+
+	if (node != NULL && *node == copy)
 		return true;
-	mem_free(text);
+	mem_free(copy);
 	return false;
 }
 
 static bool
 may_name_rows(const struct batch *b, size_t column)
 {
-	void		*tree = NULL;
-	char		*line = NULL;
-	size_t		 cap = 0;
-	struct jtext	 cells;
-	bool		 is_unique = b->sheet.columns[column][0] != '\0';
+	void *tree = NULL;
+	SCOPED_LINE char *line = NULL;
+	size_t cap = 0;
+	struct jtext cells;
+	bool is_unique = b->sheet.columns[column][0] != '\0';
 
 	for (size_t i = 0; is_unique && i < b->nrows; i++)
 		is_unique = answers_read_cells(b, &b->slots[i], &line, &cap,
 		    &cells) == 0 && add_name(&tree, cells, column);
 	tdestroy(tree, mem_free);
-	free(line);
 	return is_unique;
 }
 
@@ -131,8 +141,7 @@ may_name_rows(const struct batch *b, size_t column)
 static void
 suggest_column(const struct batch *b, FILE *out)
 {
-	size_t	 n = 0;
-	char	*word, *text;
+	size_t n = 0;
 
 	if (b->prompt.text == NULL && buf_left(&b->request.template) == 0)
 		return;
@@ -143,30 +152,33 @@ suggest_column(const struct batch *b, FILE *out)
 			return;
 	while (n < b->sheet.ncolumns && !may_name_rows(b, n))
 		n++;
-	word = n < b->sheet.ncolumns ? words_quote(b->sheet.columns[n]) : NULL;
-	text = word == NULL ? NULL : mem_printf("--name %s would name the "
-	    "files by that column instead of by row number; %s", word,
-	    !b->request.has_steps ? "it buys nothing again" :
-	    "added later, it buys every row again");
-	if (text != NULL)
-		term_wrap(b->cli, out, "hint    ", "        ", text);
-	mem_free(text);
-	mem_free(word);
+	if (n == b->sheet.ncolumns)
+		return;
+
+	SCOPED_TEXT char *word = words_quote(b->sheet.columns[n]);
+
+	if (word == NULL)
+		return;
+
+	const char *effect = b->request.has_steps ?
+	    "added later, it buys every row again" : "it buys nothing again";
+	SCOPED_TEXT char *text = mem_printf("--name %s would name the files by "
+	    "that column instead of by row number; %s", word, effect);
+
+	term_wrap(b->cli, out, "hint    ", "        ", text);
 }
 
 void
 names_advise(struct batch *b, FILE *out)
 {
-	const char	*model = b->model != NULL ? b->model : b->prompt.model;
-	const bool	 is_media = prompt_expects_files(b) ||
-			    chain_is_media(b) || (model != NULL && fnmatch(
-			    "*@(-image|banana|-tts)*", model,
-			    FNM_EXTMATCH) == 0);
+	const char *model = text_or(b->model, b->prompt.model);
+	const bool is_media = prompt_expects_files(b) || chain_is_media(b) ||
+	    (model != NULL && fnmatch("*@(-image|banana|-tts)*", model,
+	    FNM_EXTMATCH) == 0);
 
 	if (b->match.moved > 0 && (is_media || b->prompt.text == NULL))
 		(void)fprintf(out, "note    this start renumbers the files of "
-		    "%zu row%s\n", b->match.moved, b->match.moved == 1 ? "" :
-		    "s");
+		    "%zu row%s\n", b->match.moved, plural_s(b->match.moved));
 	if (is_media && b->nrows > 1)
 		suggest_column(b, out);
 }

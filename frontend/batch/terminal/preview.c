@@ -4,8 +4,10 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/match/model.h"
 #include "frontend/batch/sheet/doubts.h"
@@ -35,17 +37,17 @@ static const char	bases_sql[] =
 static int
 quote_rows(struct batch *b, chunk_fn *take, struct preview *p)
 {
-	PGresult	*res = db_query(b->cli, bases_sql, 3,
-			    (const char *[]){ b->job.id, b->kind, b->model });
-	int		 rc;
+	SCOPED_ROWS PGresult *res = db_query(b->cli, bases_sql, 3,
+	    (const char *[]){ b->job.id, b->kind, b->model });
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	p->all.bases = p->added.bases = p->raised.bases = db_text(res, 0,
 	    "bases");
-	rc = chunks_send(b, take, p);
+
+	const int rc = chunks_send(b, take, p);
+
 	p->all.bases = p->added.bases = p->raised.bases = NULL;
-	PQclear(res);
 	return rc;
 }
 
@@ -58,14 +60,15 @@ count_quoted(const struct preview *p)
 static int
 quote_chunk(struct batch *b, const char *const *params, void *arg)
 {
-	struct preview	*p = arg;
-	const int64_t	 before = count_quoted(p);
+	struct preview *p = arg;
+	const int64_t before = count_quoted(p);
+	const char *waiting_sql = p->may_raise ?
+	    QUOTE(WAITING " WHERE NOT is_half") : QUOTE(WAITING);
 
 	if (quote_tasks(b->cli, &p->added, QUOTE(NEW_ROWS), 5, params) != 0)
 		return EXIT_CODE_FAILED;
-	if (p->has_waiting && quote_tasks(b->cli, &p->all, p->may_raise ?
-	    QUOTE(WAITING " WHERE NOT is_half") : QUOTE(WAITING), 4,
-	    params) != 0)
+	if (p->has_waiting &&
+	    quote_tasks(b->cli, &p->all, waiting_sql, 4, params) != 0)
 		return EXIT_CODE_FAILED;
 	if (p->may_raise && quote_tasks(b->cli, &p->raised,
 	    QUOTE(WAITING " WHERE is_half"), 4, params) != 0)
@@ -82,10 +85,10 @@ quote_chunk(struct batch *b, const char *const *params, void *arg)
 static int
 read_half_price(struct batch *b)
 {
-	PGresult	*res = db_query(b->cli, "SELECT wait_s, is_default "
-			    "FROM payonce.batch_queue WHERE kind = $1 AND "
-			    "provider IS NOT NULL", 1, &b->kind);
-	const bool	 is_possible = PQntuples(res) > 0;
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT wait_s, "
+	    "is_default FROM payonce.batch_queue WHERE kind = $1 AND provider "
+	    "IS NOT NULL", 1, &b->kind);
+	const bool is_possible = PQntuples(res) > 0;
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
@@ -93,13 +96,12 @@ read_half_price(struct batch *b)
 	    (b->job.is_half_price || db_bool(res, 0, "is_default")))
 		b->job.vendor_hours = 1 +
 		    (db_i64(res, 0, "wait_s", 0) - 1) / 3600;
-	PQclear(res);
 	if (is_possible || !b->job.is_half_price)
 		return 0;
 	cli_fail(b->cli, "leave out --half-price; it needs a provider file "
 	    "with a section batch { }, such as openai_chat or anthropic",
 	    "%s%s has no vendor batches", b->kind != NULL ? "the kind " :
-	    "a job of steps", b->kind != NULL ? b->kind : "");
+	    "a job of steps", text_or_empty(b->kind));
 	return EXIT_CODE_FAILED;
 }
 
@@ -119,35 +121,37 @@ halve(struct quote *q)
 static int
 read_earlier(struct batch *b, struct preview *p)
 {
-	PGresult	*res;
-
 	if (b->job.id[0] == '\0')
 		return 0;
-	if ((res = db_query(b->cli, sql_batch_earlier, 2,
-	    (const char *[]){ b->job.id, b->kind })) == NULL)
+
+	SCOPED_ROWS PGresult *res = db_query(b->cli, sql_batch_earlier, 2,
+	    (const char *[]){ b->job.id, b->kind });
+
+	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	p->has_waiting = db_bool(res, 0, "has_waiting");
 	p->has_bought = db_bool(res, 0, "has_bought");
 	p->may_raise = !b->job.is_half_price &&
 	    db_bool(res, 0, "had_half_price");
 	p->at_vendor = db_i64(res, 0, "at_vendor", 0);
-	PQclear(res);
 	return 0;
 }
 
 static void
 print_purchase(const struct batch *b, struct preview *p, FILE *out)
 {
-	const long long	 waiting = p->all.tasks - p->added.tasks;
-	char		 text[SUMMARY_MAX], full[SUMMARY_MAX];
+	const long long waiting = p->all.tasks - p->added.tasks;
+	char text[SUMMARY_MAX], full[SUMMARY_MAX];
 
 	(void)quote_text(&p->all, full);
 	if (b->job.vendor_hours > 0) {
 		halve(&p->all);
 		halve(&p->added);
 	}
-	(void)fprintf(out, "to buy  %s\n", p->all.tasks > 0 ?
-	    quote_text(&p->all, text) : "nothing new");
+	if (p->all.tasks > 0)
+		(void)fprintf(out, "to buy  %s\n", quote_text(&p->all, text));
+	else
+		(void)fputs("to buy  nothing new\n", out);
 	if (p->buys_again && b->job.id[0] != '\0')
 		(void)fputs("        besides what is bought again, which is "
 		    "quoted below\n", out);
@@ -180,8 +184,8 @@ print_storage(const struct batch *b, const struct preview *p, FILE *out)
 	(void)fprintf(out, "stored  the vendor is asked to store each request "
 	    "and answer, so that a lost\n        response can be fetched for "
 	    "free; %s declines that%s\n", b->request.has_steps ?
-	    "\"store\": false" : "--set store=false", p->has_bought ?
-	    ",\n        but buys the finished rows again" : "");
+	    "\"store\": false" : "--set store=false", text_if(p->has_bought,
+	    ",\n        but buys the finished rows again"));
 }
 
 /* A service sends the waiting rows whether or not the command runs. */
@@ -196,10 +200,11 @@ would_buy(const struct batch *b, const struct preview *p)
 int
 preview_show(struct batch *b, struct preview *p)
 {
-	FILE	*out = b->cli->is_json ? stderr : stdout;
+	FILE *out = batch_text_stream(b);
 
-	if (read_earlier(b, p) != 0 || prompt_hint_check(b) != 0 ||
-	    quote_rows(b, quote_chunk, p) != 0)
+	if (read_earlier(b, p) != 0 || prompt_hint_check(b) != 0)
+		return EXIT_CODE_FAILED;
+	if (quote_rows(b, quote_chunk, p) != 0)
 		return EXIT_CODE_FAILED;
 	if (inputs_admit(b, p->added.tasks) != 0)
 		return EXIT_CODE_FAILED;
@@ -255,18 +260,21 @@ project_chunk(struct batch *b, const char *const *params, void *arg)
 void
 preview_project(struct batch *b)
 {
-	struct preview	 p = { .has_waiting = false };
-	struct quote	*q = &p.all;
-	char		 rows[24], money[64];
-	PGresult	*res;
-	const char	*cost, *currency;
+	struct preview p = { .has_waiting = false };
+	struct quote *q = &p.all;
+	char rows[24], money[64];
 
 	(void)snprintf(rows, sizeof(rows), "%zu", b->nrows);
-	if ((res = db_query(b->cli, sql_batch_projection, 2,
-	    (const char *[]){ b->job.id, rows })) == NULL)
+
+	SCOPED_ROWS PGresult *res = db_query(b->cli, sql_batch_projection, 2,
+	    (const char *[]){ b->job.id, rows });
+
+	if (res == NULL)
 		return;
-	cost = db_text(res, 0, "cost");
-	currency = db_text(res, 0, "currency");
+
+	const char *cost = db_text(res, 0, "cost");
+	const char *currency = db_text(res, 0, "currency");
+
 	if (cost != NULL && !b->request.has_steps &&
 	    b->folder.succeeded < b->nrows &&
 	    quote_rows(b, project_chunk, &p) == 0 && q->unpriced == 0 &&
@@ -285,5 +293,4 @@ preview_project(struct batch *b)
 	} else
 		(void)printf("projected cost of all %s rows: %s%s\n", rows,
 		    cost != NULL ? "about " : "unknown", money);
-	PQclear(res);
 }

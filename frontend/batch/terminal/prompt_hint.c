@@ -10,8 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/batch/batch.h"
 #include "frontend/lib/advice/again.h"
 #include "provider/json.h"
@@ -23,23 +26,22 @@
 static FILE *
 open_text(struct batch *b)
 {
-	struct decoding	 d = { .name = b->sheet.encoding };
-	struct stat	 st;
-	char		 error[DECODE_ERROR_MAX];
-	FILE		*text;
+	struct decoding d = { .name = b->sheet.encoding };
+	struct stat st;
+	char error[DECODE_ERROR_MAX];
 
 	if (strcmp(b->path, "-") == 0 || stat(b->path, &st) != 0 ||
 	    !S_ISREG(st.st_mode))
 		return NULL;
-	if ((b->sheet.workbook = workbook_open_zip(b->path)) != NULL) {
-		if ((text = tmpfile()) == NULL || xlsx_convert(
-		    fileno(b->sheet.workbook), b->sheet.name, XLSX_VALUES, text,
-		    NULL, &b->sheet.report) == 0)
-			return text;
-		(void)fclose(text);
+	if ((b->sheet.workbook = workbook_open_zip(b->path)) == NULL)
+		return decode_open_as(b->path, &d, error);
+
+	SCOPED_FILE FILE *text = tmpfile();
+
+	if (text == NULL || xlsx_convert(fileno(b->sheet.workbook),
+	    b->sheet.name, XLSX_VALUES, text, NULL, &b->sheet.report) != 0)
 		return NULL;
-	}
-	return decode_open_as(b->path, &d, error);
+	return scope_take_file(&text);
 }
 
 /* An API for media lists no members; it takes a text or a file. */
@@ -73,8 +75,7 @@ is_request(const struct row *r, struct jtext required)
 static char *
 propose_for(const struct row *r, struct jtext required)
 {
-	const struct field	*best = NULL;
-	char			*name, *prompt;
+	const struct field *best = NULL;
 
 	if (is_request(r, required))
 		return NULL;
@@ -87,65 +88,60 @@ propose_for(const struct row *r, struct jtext required)
 		best = NULL;
 	if (fill_field(r, "prompt", 6) != NULL)
 		best = fill_field(r, "prompt", 6);
-	name = best != NULL ? term_clean(best->name) : NULL;
-	prompt = name != NULL ? mem_printf("{{%s}}", name) : NULL;
-	mem_free(name);
-	return prompt;
+	if (best == NULL)
+		return NULL;
+
+	SCOPED_TEXT char *name = term_clean(best->name);
+
+	return mem_printf("{{%s}}", name);
 }
 
 static char *
 read_object(const struct batch *b, FILE *text, struct jtext required)
 {
-	struct row	 row = { .count = 0 };
-	struct buf	 clean;
-	char		*line = NULL, *prompt = NULL;
-	size_t		 cap = 0;
+	SCOPED(json_rows_clear) struct row row = {};
+	SCOPED_BUF struct buf clean = { .max = INPUT_BYTES_MAX };
+	SCOPED_LINE char *line = NULL;
+	size_t cap = 0;
 
-	buf_init(&clean, INPUT_BYTES_MAX);
-	if (getline(&line, &cap, text) > 0 && line[0] == '{' &&
-	    jtext_clean(line, strlen(line), &clean) == 0 &&
-	    json_rows_split(&row, jtext_of(&clean)) == 0 &&
-	    request_file_body(b, &row, jtext_of(&clean)).at == NULL)
-		prompt = propose_for(&row, required);
-	json_rows_clear(&row);
-	buf_done(&clean);
-	free(line);
-	(void)fclose(text);
-	return prompt;
+	if (getline(&line, &cap, text) <= 0 || line[0] != '{')
+		return NULL;
+	if (jtext_clean(line, strlen(line), &clean) != 0)
+		return NULL;
+	if (json_rows_split(&row, jtext_of(&clean)) != 0)
+		return NULL;
+	if (request_file_body(b, &row, jtext_of(&clean)).at != NULL)
+		return NULL;
+	return propose_for(&row, required);
 }
 
 static char *
 read_cells(const struct batch *b, FILE *text, struct jtext required)
 {
-	struct row	 row = { .count = 0 };
-	struct sheet	 s;
-	char		*prompt;
+	struct row row = { .count = 0 };
+	SCOPED(sheet_close) struct sheet s = {};
 
 	if (sheet_rows_open(b, &s, text) == 0 && sheet_next(&s) == 1)
 		for (size_t i = 0; i < s.ncolumns && i < ROW_FIELDS_MAX; i++)
 			row.fields[row.count++] = (struct field){
 			    .name = s.columns[i], .text = s.cells[i] };
-	prompt = propose_for(&row, required);
-	sheet_close(&s);
-	return prompt;
+	return propose_for(&row, required);
 }
 
 char *
 prompt_hint_make(const struct batch *given, struct jtext required)
 {
-	struct batch	 b = { .path = given->path,
-			    .sheet.name = given->sheet.name,
-			    .sheet.encoding = given->sheet.encoding,
-			    .sheet.name_column = given->sheet.name_column };
-	FILE		*text = open_text(&b);
-	char		*prompt = NULL;
+	struct batch b = { .path = given->path, .sheet.name = given->sheet.name,
+	    .sheet.encoding = given->sheet.encoding,
+	    .sheet.name_column = given->sheet.name_column };
+	SCOPED_FILE FILE *text = open_text(&b);
+	SCOPED_FILE FILE *workbook = b.sheet.workbook;
 
-	if (text != NULL)
-		prompt = rows_are_json(&b, text) ? read_object(&b, text,
-		    required) : read_cells(&b, text, required);
-	if (b.sheet.workbook != NULL)
-		(void)fclose(b.sheet.workbook);
-	return prompt;
+	if (text == NULL)
+		return NULL;
+	if (rows_are_json(&b, text))
+		return read_object(&b, text, required);
+	return read_cells(&b, scope_take_file(&text), required);
 }
 
 void
@@ -158,27 +154,24 @@ prompt_hint_note_row(struct batch *b, const struct row *r, const char *input)
 static bool
 lacks_prompt(const struct batch *b, struct jtext required)
 {
-	struct row	 row = { .count = 0 };
-	bool		 is_lacking;
+	const char *input = b->terminal.bare_input;
+	SCOPED(json_rows_clear) struct row row = {};
 
-	if (b->terminal.bare_input == NULL || b->terminal.proposal == NULL)
+	if (input == NULL || b->terminal.proposal == NULL)
 		return false;
-	is_lacking = json_rows_split(&row,
-	    (struct jtext){ b->terminal.bare_input,
-	    strlen(b->terminal.bare_input) }) == 0 &&
-	    !is_request(&row, required);
-	json_rows_clear(&row);
-	return is_lacking;
+	if (json_rows_split(&row, (struct jtext){ input, strlen(input) }) != 0)
+		return false;
+	return !is_request(&row, required);
 }
 
 /* The advice lacks --yes, so that nobody buys a guessed prompt unseen. */
 static void
 print_proposal(const struct batch *b, FILE *out, const char *prompt)
 {
-	struct stat	 st;
+	struct stat st;
 
 	again_print(out, &(struct again){ .option = "--prompt",
-	    .value = prompt != NULL ? prompt : "PROMPT" });
+	    .value = text_or(prompt, "PROMPT") });
 	if (prompt != NULL)
 		(void)fputs(PROPOSE_NOTE, out);
 	if (strcmp(b->path, "-") == 0)
@@ -196,10 +189,10 @@ print_proposal(const struct batch *b, FILE *out, const char *prompt)
 static void
 advise_existing(const struct batch *b)
 {
-	const char	*job = b->job.id;
-	PGresult	*res = db_try(b->cli, "SELECT command, out_path, "
-			    "dedupe_key FROM payonce.job WHERE id = $1 AND "
-			    "command ~ ' ''?--(prompt|template)[ =]'", 1, &job);
+	const char *job = b->job.id;
+	SCOPED_ROWS PGresult *res = db_try(b->cli, "SELECT command, out_path, "
+	    "dedupe_key FROM payonce.job WHERE id = $1 AND command ~ ' "
+	    "''?--(prompt|template)[ =]'", 1, &job);
 
 	if (PQntuples(res) > 0 && folder_record_has_command(b->out, res)) {
 		(void)fprintf(stderr, "  The command that last started this "
@@ -210,23 +203,21 @@ advise_existing(const struct batch *b)
 		print_proposal(b, stderr, NULL);
 	}
 	(void)fputs(REBUY_NOTE, stderr);
-	PQclear(res);
 }
 
 /* The first chunk is enough.  The preview reports any other refusal. */
 static int
 try_first_row(struct batch *b, const char *const *params, void *arg)
 {
-	bool		*is_refused = arg;
-	PGresult	*res = db_try(b->cli, "SELECT count(*) FROM "
-			    ADD_ROWS("true"), 5, params);
-	const char	*why = db_refusal(res);
-	char		 pattern[64];
+	bool *is_refused = arg;
+	SCOPED_ROWS PGresult *res =
+	    db_try(b->cli, "SELECT count(*) FROM " ADD_ROWS("true"), 5, params);
+	const char *why = db_refusal(res);
+	char pattern[64];
 
 	(void)snprintf(pattern, sizeof(pattern), "line %u: *--prompt*",
 	    b->slots[0].line);
 	*is_refused = why != NULL && fnmatch(pattern, why, 0) == 0;
-	PQclear(res);
 	return -1;
 }
 
@@ -261,17 +252,17 @@ prompt_hint_check(struct batch *b)
 void
 prompt_hint_for_header(const struct batch *b)
 {
-	const bool	 may_exist = b->folder.is_resumed || b->job.has_dedupe;
-	char		*prompt = may_exist ? NULL :
-			    prompt_hint_make(b, (struct jtext){ NULL, 0 });
+	const bool may_exist = b->folder.is_resumed || b->job.has_dedupe;
+	SCOPED_TEXT char *prompt = NULL;
 
+	if (!may_exist)
+		prompt = prompt_hint_make(b, (struct jtext){ NULL, 0 });
 	(void)fprintf(stderr, "  Nothing was bought. If that line is the "
 	    "header, --prompt is missing.\n  %s:\n", prompt != NULL ?
 	    "The complete command" : "Fill in the capitals of this command");
 	print_proposal(b, stderr, prompt);
 	if (may_exist)
 		(void)fputs(REBUY_NOTE, stderr);
-	mem_free(prompt);
 }
 
 /* Some models for media take no text, so their rows cannot be refused. */

@@ -1,21 +1,22 @@
 /*
  * savings.c - what a rerun of a batch did not have to buy.
  */
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/batch/batch.h"
 #include "sql/queries.h"
 
 int
 savings_begin(struct batch *b)
 {
-	PGresult	*res = db_query(b->cli, "SELECT clock_timestamp()", 0,
-			    NULL);
+	SCOPED_ROWS PGresult *res =
+	    db_query(b->cli, "SELECT clock_timestamp()", 0, NULL);
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	(void)snprintf(b->job.began, sizeof(b->job.began), "%s",
-	    b->job.id[0] != '\0' ? PQgetvalue(res, 0, 0) : "");
-	PQclear(res);
+	    text_if(b->job.id[0] != '\0', PQgetvalue(res, 0, 0)));
 	return 0;
 }
 
@@ -35,11 +36,13 @@ put_money(const PGresult *res, const char *column)
 void
 savings_print(struct batch *b)
 {
-	PGresult	*res = b->job.began[0] == '\0' ? NULL : db_query(b->cli,
-			    sql_batch_saving, 3, (const char *[]){ b->job.id,
-			    b->job.began, b->folder.purged > 0 ? "t" : "f" });
-	int64_t		 reused = 0, bought = 0, unpriced = 0;
+	SCOPED_ROWS PGresult *res = NULL;
+	int64_t reused = 0, bought = 0, unpriced = 0;
 
+	if (b->job.began[0] != '\0')
+		res = db_query(b->cli, sql_batch_saving, 3,
+		    (const char *[]){ b->job.id, b->job.began,
+		    bool_param(b->folder.purged > 0) });
 	for (int i = 0; i < PQntuples(res); i++) {
 		reused += db_i64(res, i, "reused", 0);
 		bought += db_i64(res, i, "bought", 0);
@@ -48,7 +51,7 @@ savings_print(struct batch *b)
 	if (b->cli->is_json) {
 		(void)printf(",\"reused\":%lld,\"saved\":{", (long long)reused);
 		for (int i = 0; reused > 0 && i < PQntuples(res); i++) {
-			(void)fputs(i > 0 ? "," : "", stdout);
+			(void)fputs(text_if(i > 0, ","), stdout);
 			json_put_text(db_text(res, i, "currency"));
 			(void)putchar(':');
 			json_put_text(db_text(res, i, "saved"));
@@ -64,5 +67,4 @@ savings_print(struct batch *b)
 			    (long long)unpriced);
 		(void)putchar('\n');
 	}
-	PQclear(res);
 }

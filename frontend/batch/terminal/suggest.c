@@ -8,8 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/batch/batch.h"
 #include "frontend/instance/start.h"
@@ -41,13 +43,13 @@ is_batch(const char *out)
 static void
 propose_out(const char *file, char ret[OUT_MAX])
 {
-	char	 stem[STEM_MAX] = "";
-	size_t	 len;
+	char stem[STEM_MAX] = "";
+	size_t len;
 
 	if (file != NULL)
 		line_copy_stem(file, stem);
-	(void)snprintf(ret, OUT_MAX, "%s%sanswers", stem, stem[0] != '\0' ?
-	    "-" : "");
+	(void)snprintf(ret, OUT_MAX, "%s%sanswers", stem,
+	    text_if(stem[0] != '\0', "-"));
 	len = strlen(ret);
 	for (int n = 2; access(ret, F_OK) == 0 && !is_batch(ret); n++)
 		(void)snprintf(ret + len, OUT_MAX - len, "-%d", n);
@@ -56,36 +58,41 @@ propose_out(const char *file, char ret[OUT_MAX])
 static void
 explain_out(const char *out)
 {
-	glob_t	 found;
+	glob_t found;
 
-	(void)fputs(is_batch(out) ? "  That --out continues the batch in it. "
-	    "For another batch, give its folder.\n" : "  A new --out buys "
-	    "every row again. To continue a batch, give its folder.\n", stderr);
+	if (is_batch(out))
+		(void)fputs("  That --out continues the batch in it. For "
+		    "another batch, give its folder.\n", stderr);
+	else
+		(void)fputs("  A new --out buys every row again. To continue a "
+		    "batch, give its folder.\n", stderr);
 	if (glob("*/" BATCH_MARKER, 0, NULL, &found) != 0)
 		return;
 	(void)fputs("  Batches here:", stderr);
 	for (size_t i = 0; i < found.gl_pathc && i < FOLDERS_SHOWN; i++) {
-		char	*name = term_clean(found.gl_pathv[i]);
+		SCOPED_TEXT char *name = term_clean(found.gl_pathv[i]);
 
-		if (name != NULL) {
-			name[strcspn(name, "/")] = '\0';
-			line_print_word(name);
-		}
-		mem_free(name);
+		name[strcspn(name, "/")] = '\0';
+		line_print_word(name);
 	}
-	(void)fputs(found.gl_pathc > FOLDERS_SHOWN ? " ...\n" : "\n", stderr);
+	(void)fprintf(stderr, "%s\n",
+	    text_if(found.gl_pathc > FOLDERS_SHOWN, " ..."));
 	globfree(&found);
 }
 
 static bool
 read_batch(struct line *l, const char **model, const char **file)
 {
-	for (const struct arg *a = l->args; a < l->end; a++)
-		if (a->role == ARG_OPTION ? !line_is_valid(a) :
-		    a->role != ARG_OPERAND || *file != NULL)
+	for (const struct arg *a = l->args; a < l->end; a++) {
+		if (a->role == ARG_OPTION && line_is_valid(a))
+			continue;
+		if (a->role != ARG_OPERAND || *file != NULL)
 			return false;
-		else if (a->role == ARG_OPERAND)
-			*(*model == NULL ? model : file) = a->word;
+		if (*model == NULL)
+			*model = a->word;
+		else
+			*file = a->word;
+	}
 	if (*file == NULL && *model != NULL &&
 	    (line_is_file(*model) || line_matches(SHEET, *model))) {
 		*file = *model;
@@ -104,14 +111,19 @@ struct batch_words {
 static const struct conf_provider *
 find_provider(const struct conf *conf, const char *name)
 {
-	struct models	 all;
+	if (conf_find_provider(conf, name) != NULL)
+		return conf_find_provider(conf, name);
 
-	if (conf_find_provider(conf, name) == NULL) {
-		name = models_read(&all, conf) ? models_choose(&all, name) :
-		    NULL;
-		models_done(&all);
-	}
-	return name != NULL ? conf_find_provider(conf, name) : NULL;
+	SCOPED(models_done) struct models all = {};
+
+	if (!models_read(&all, conf))
+		return NULL;
+
+	const char *chosen = models_choose(&all, name);
+
+	if (chosen == NULL)
+		return NULL;
+	return conf_find_provider(conf, chosen);
 }
 
 /* Whether an option may supply what the API needs in place of a prompt. */
@@ -141,16 +153,14 @@ static void
 complete_prompt(const struct line *l, struct batch_words *w,
     const struct conf_provider *p)
 {
-	const struct batch	 b = { .path = w->file,
-				    .sheet.name = opts_value("sheet"),
-				    .sheet.encoding = opts_value("encoding"),
-				    .sheet.name_column = opts_value("name") };
-	const bool		 is_new = !is_batch(w->out) &&
-				    !line_has("dedupe");
-	struct jtext		 required = { NULL, 0 };
-	struct buf		 rules;
+	const struct batch b = { .path = w->file,
+	    .sheet.name = opts_value("sheet"),
+	    .sheet.encoding = opts_value("encoding"),
+	    .sheet.name_column = opts_value("name") };
+	const bool is_new = !is_batch(w->out) && !line_has("dedupe");
+	struct jtext required = { NULL, 0 };
+	SCOPED_BUF struct buf rules = { .max = INPUT_BYTES_MAX };
 
-	buf_init(&rules, INPUT_BYTES_MAX);
 	if (!w->lacks_prompt && p != NULL &&
 	    chat_put_rules(p->provider, p->desc, &rules) == 0 &&
 	    json_at(jtext_of(&rules), "prompt/body").at != NULL &&
@@ -165,18 +175,18 @@ complete_prompt(const struct line *l, struct batch_words *w,
 		mem_free(w->prompt);
 		w->prompt = NULL;
 	}
-	buf_done(&rules);
 }
 
 /* What depends on the provider files: the model, its key and its prompt. */
 static void
 complete_request(struct line *l, struct batch_words *w)
 {
-	struct conf	*conf = line_is_real(l) ? models_load_conf(opts_value(
-			    "settings")) : NULL;
+	SCOPED(conf_free) struct conf *conf = NULL;
 	const struct conf_provider *p = NULL;
-	char		 variable[KEY_VARIABLE_MAX];
+	char variable[KEY_VARIABLE_MAX];
 
+	if (line_is_real(l))
+		conf = models_load_conf(opts_value("settings"));
 	if (w->model == NULL && line_is_real(l))
 		start_propose(conf, w->out, opts_value("model"), w->new_model);
 	if (w->new_model[0] != '\0')
@@ -190,7 +200,6 @@ complete_request(struct line *l, struct batch_words *w)
 	    (l->nmissing > 0 || l->adds_money || l->adds_keys ||
 	    w->lacks_prompt))
 		complete_prompt(l, w, p);
-	conf_free(&conf);
 }
 
 static void
@@ -203,8 +212,8 @@ print_batch(struct line *l, const struct batch_words *w)
 		drop_flag("yes");
 	line_print_opening(l, w->model == NULL || w->file == NULL ||
 	    (w->lacks_prompt && w->prompt == NULL));
-	line_print_word(w->model != NULL ? w->model : l->missing[0]);
-	line_print_word(w->file != NULL ? w->file : "FILE");
+	line_print_word(text_or(w->model, l->missing[0]));
+	line_print_word(text_or(w->file, "FILE"));
 	line_print_all(l, ARG_OPTION);
 	if (w->out == w->new_out) {
 		line_print_word("--out");
@@ -213,9 +222,9 @@ print_batch(struct line *l, const struct batch_words *w)
 	line_print_additions(l);
 	if (w->lacks_prompt) {
 		line_print_word("--prompt");
-		line_print_word(w->prompt != NULL ? w->prompt : "PROMPT");
+		line_print_word(text_or(w->prompt, "PROMPT"));
 	}
-	(void)fputs(w->prompt != NULL ? "\n" PROPOSE_NOTE : "\n", stderr);
+	(void)fprintf(stderr, "\n%s", text_if(w->prompt != NULL, PROPOSE_NOTE));
 	if (w->model == w->new_model)
 		(void)fputs("  `payonce models` lists other models, with their "
 		    "prices.\n", stderr);
@@ -227,9 +236,7 @@ print_batch(struct line *l, const struct batch_words *w)
 static int
 complete_batch(struct line *l)
 {
-	struct batch_words	 w = { .model = NULL };
-	bool			 has_words;
-	int			 rc;
+	struct batch_words w = { .model = NULL };
 
 	if (!read_batch(l, &w.model, &w.file))
 		return 0;
@@ -240,19 +247,26 @@ complete_batch(struct line *l)
 	line_note(l, w.model == NULL, line_is_real(l) ? "MODEL" : "KIND");
 	line_note(l, w.file == NULL, "FILE");
 	line_note(l, w.out == NULL, "--out");
-	has_words = w.model != NULL && w.file != NULL && w.out != NULL &&
-	    !w.lacks_prompt;
+
+	const bool has_words = w.model != NULL && w.file != NULL &&
+	    w.out != NULL && !w.lacks_prompt;
+
 	if (has_words && !l->adds_money && (access(w.out, F_OK) == 0 ||
 	    line_has("prompt|template|env-file") || !line_is_file(".env")))
 		return 0;
 	propose_out(w.file, w.new_out);
-	w.out = w.out != NULL ? w.out : w.new_out;
+	w.out = text_or(w.out, w.new_out);
 	complete_request(l, &w);
 	line_note(l, l->adds_money, "--real-money");
 	line_note(l, l->adds_keys, "--env-file");
 	line_note(l, w.lacks_prompt, "--prompt");
-	rc = !has_words ? EXIT_CODE_USAGE : l->nmissing > 1 ? EXIT_CODE_FAILED :
-	    0;
+
+	int rc = 0;
+
+	if (!has_words)
+		rc = EXIT_CODE_USAGE;
+	else if (l->nmissing > 1)
+		rc = EXIT_CODE_FAILED;
 	if (rc != 0)
 		print_batch(l, &w);
 	mem_free(w.prompt);

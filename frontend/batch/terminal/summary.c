@@ -2,7 +2,9 @@
  * summary.c - the advice at the end of a batch: where its results are, why rows
  * have stopped, and the commands that go on.
  */
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/batch/job/early_stop.h"
 #include "frontend/batch/match/model.h"
@@ -32,30 +34,29 @@ static const char	sent_sql[] =
 static PGresult *
 read_sent(struct batch *b)
 {
-	return b->real == NULL ? NULL : db_query(b->cli, sent_sql, 1,
-	    (const char *[]){ b->job.key });
+	if (b->real == NULL)
+		return NULL;
+	return db_query(b->cli, sent_sql, 1, (const char *[]){ b->job.key });
 }
 
 static void
 print_sent(struct batch *b, FILE *out)
 {
-	PGresult	*res = read_sent(b);
+	SCOPED_ROWS PGresult *res = read_sent(b);
 
 	if (PQntuples(res) > 0 && db_text(res, 0, "advice") != NULL)
 		term_wrap(b->cli, out, "", "  ", db_text(res, 0, "advice"));
-	PQclear(res);
 }
 
 void
 summary_put_sent(struct batch *b)
 {
-	PGresult	*res = read_sent(b);
+	SCOPED_ROWS PGresult *res = read_sent(b);
 
 	if (PQntuples(res) > 0) {
 		(void)putchar(',');
 		json_put_members(res, 0);
 	}
-	PQclear(res);
 }
 
 void
@@ -124,13 +125,11 @@ advise_skipped(const struct batch *b)
 static void
 advise_purged(const struct batch *b)
 {
-	char	*names = term_clean(b->folder.purged_names);
+	SCOPED_TEXT char *names = term_clean(b->folder.purged_names);
 
 	(void)printf("%zu rows were purged, and the directory has no record of "
 	    "their results;\n  results.csv lists them.\n", b->folder.purged);
-	advise("To buy them again", "--redo", names != NULL ? names : "NAMES",
-	    NULL);
-	mem_free(names);
+	advise("To buy them again", "--redo", names, NULL);
 }
 
 /* Whether --retry covers the unusable answers. */
@@ -158,50 +157,45 @@ advise_unusable(const struct batch *b)
 static void
 print_unknown_reasons(const struct batch *b)
 {
-	PGresult	*res = db_query(b->cli, sql_batch_stop_reasons, 1,
-			    (const char *[]){ b->job.id });
+	SCOPED_ROWS PGresult *res = db_query(b->cli, sql_batch_stop_reasons, 1,
+	    (const char *[]){ b->job.id });
 
 	for (int i = 0; i < PQntuples(res); i++) {
-		const long long	 count = db_i64(res, i, "answers", 0);
-		const char	*name = db_text(res, i, "name");
-		char		*text = mem_printf("%lld answer%s the unknown "
-				    "stop reason \"%s\", and may be "
-				    "incomplete; see row %s", count,
-				    count == 1 ? " has" : "s have",
-				    db_text(res, i, "reason"),
-				    name != NULL ? name : "?");
+		const long long count = db_i64(res, i, "answers", 0);
+		SCOPED_TEXT char *text = mem_printf("%lld %s the unknown stop "
+		    "reason \"%s\", and may be incomplete; see row %s", count,
+		    plural(count, "answer has", "answers have"), db_text(res, i,
+		    "reason"), text_or(db_text(res, i, "name"), "?"));
 
-		if (text != NULL)
-			term_wrap(b->cli, stdout, "", "  ", text);
-		mem_free(text);
+		term_wrap(b->cli, stdout, "", "  ", text);
 	}
-	PQclear(res);
 }
 
 char *
 summary_command(const struct batch *b)
 {
-	return b->real == NULL ? advice_command(b->cli) : again_command(
-	    "--state", b->real->guest[0] != '\0' ? b->out : b->real->state);
+	if (b->real == NULL)
+		return advice_command(b->cli);
+	return again_command("--state",
+	    b->real->guest[0] != '\0' ? b->out : b->real->state);
 }
 
 static void
 advise_linked(const struct batch *b)
 {
-	char	*command = summary_command(b);
+	SCOPED_TEXT char *command = summary_command(b);
 
-	(void)printf("%zu row%s a link instead of a file; results.csv has the "
+	(void)printf("%zu %s a link instead of a file; results.csv has the "
 	    "tasks.\n  To see the first link:\n    %s show %lld\n",
-	    b->folder.linked, b->folder.linked == 1 ? " has" : "s have",
-	    command != NULL ? command :
-	    "payonce", (long long)b->folder.linked_task);
-	mem_free(command);
+	    b->folder.linked, plural(b->folder.linked, "row has", "rows have"),
+	    command, (long long)b->folder.linked_task);
 }
 
 static void
 advise_steps(const struct batch *b, struct stops s)
 {
-	char	*change = NULL, retry[SUMMARY_MAX];
+	SCOPED_TEXT char *change = NULL;
+	char retry[SUMMARY_MAX];
 
 	if ((s.steps & STEP(CORRECT_MODEL)) != 0)
 		change = model_describe_change(b);
@@ -213,29 +207,28 @@ advise_steps(const struct batch *b, struct stops s)
 		s.effects[STEP_RETRY_CORRECTED] = retry;
 	}
 	stops_advise(&s);
-	mem_free(change);
 }
 
 static void
 advise_stops(struct batch *b, const struct progress *p)
 {
 	const struct instance *real = b->real;
-	char		*command = summary_command(b);
-	PGresult	*res = db_query(b->cli, causes_sql, 3, (const char *[]){
-			    b->job.id, b->job.stopper, b->job.began });
-	const long long	 moderated = db_i64(res, 0, "moderated", 0);
-	struct stops	 s = { .cli = b->cli, .out = stdout, .prefix = "",
-			    .noun = b->request.has_steps ? "step" : "row",
-			    .command = command, .is_batch = true };
-	const bool	 is_open = p->open > 0 && !p->is_blocked &&
-			    !b->job.is_at_limit;
-	struct buf	 causes;
+	SCOPED_TEXT char *command = summary_command(b);
+	SCOPED_ROWS PGresult *res = db_query(b->cli, causes_sql, 3,
+	    (const char *[]){ b->job.id, b->job.stopper, b->job.began });
+	const long long moderated = db_i64(res, 0, "moderated", 0);
+	struct stops s = { .cli = b->cli, .out = stdout, .prefix = "",
+	    .noun = b->request.has_steps ? "step" : "row", .command = command,
+	    .is_batch = true };
+	const bool is_open = p->open > 0 && !p->is_blocked &&
+	    !b->job.is_at_limit;
+	const char *are = plural(p->open, " is", "s are");
+	SCOPED_BUF struct buf causes = { .max = INPUT_BYTES_MAX };
 
-	buf_init(&causes, INPUT_BYTES_MAX);
 	if (moderated > 0)
 		(void)printf("a content filter refused %lld %s%s earlier; edit "
 		    "%s, or add --retry\n", moderated, s.noun,
-		    moderated == 1 ? "" : "s", moderated == 1 ? "it" : "them");
+		    plural_s(moderated), plural(moderated, "it", "them"));
 	early_stop_explain(b, &s);
 	if (res != NULL && jtext_clean(PQgetvalue(res, 0, 0),
 	    (size_t)PQgetlength(res, 0, 0), &causes) == 0)
@@ -243,12 +236,12 @@ advise_stops(struct batch *b, const struct progress *p)
 	if (is_open && real != NULL && real->limit_left[0] != '\0') {
 		(void)printf("%lld %s%s not finished, because the limit of "
 		    "`payonce budget` cannot count this batch.\n",
-		    (long long)p->open, s.noun, p->open == 1 ? " is" : "s are");
+		    (long long)p->open, s.noun, are);
 		instance_advise_limited(real, stdout);
 	} else if (is_open) {
 		(void)printf("%lld %s%s not finished%s.\n", (long long)p->open,
-		    s.noun, p->open == 1 ? " is" : "s are", real != NULL ? "" :
-		    ", and the batch continues at the service");
+		    s.noun, are, text_if(real == NULL,
+		    ", and the batch continues at the service"));
 		/* Another start that only collects would not send them. */
 		if (real == NULL || !b->match.only_collects || p->in_flight > 0)
 			s.steps |= STEP(REPEAT);
@@ -259,12 +252,9 @@ advise_stops(struct batch *b, const struct progress *p)
 		stops_explain_cause(&s, p->refusal == REFUSED_BATCHES ?
 		    "batch_key" : "key");
 	advise_steps(b, s);
-	if (is_open && real == NULL && command != NULL)
+	if (is_open && real == NULL)
 		(void)printf("  To stop it:\n    %s cancel --job %s\n", command,
 		    b->job.id);
-	buf_done(&causes);
-	PQclear(res);
-	mem_free(command);
 }
 
 void
@@ -276,10 +266,12 @@ summary_advise(struct batch *b, const struct progress *p, bool has_answers)
 	else if (b->folder.has_workbook && has_answers)
 		(void)printf("answers are in %s/answers.xlsx and answers.csv; "
 		    "results.csv has each row's status\n", b->out);
+	else if (has_answers)
+		(void)printf("answers are in %s/answers.csv; results.csv has "
+		    "each row's status\n", b->out);
 	else
-		(void)printf(has_answers ? "answers are in %s/answers.csv; "
-		    "results.csv has each row's status\n" : "results are in "
-		    "%s; results.csv lists every row\n", b->out);
+		(void)printf("results are in %s; results.csv lists every row\n",
+		    b->out);
 	if (b->folder.page[0] != '\0' && b->folder.succeeded == 0)
 		(void)printf("%s/%s shows the rows\n", b->out, b->folder.page);
 	else if (b->folder.page[0] != '\0')
