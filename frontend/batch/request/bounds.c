@@ -7,7 +7,9 @@
 
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/batch/job/prices.h"
 #include "provider/json.h"
@@ -41,9 +43,10 @@ classify(const struct survey *s, const struct bound *bound)
 		return s->is_stated ? BOUNDS_STATED : BOUNDS_UNKNOWN;
 	if (bound->is_unbilled && !s->is_stated)
 		return BOUNDS_UNBILLED;
+	if (bound->guess[0] != '\0' && s->is_stated)
+		return BOUNDS_STATED;
 	if (bound->guess[0] != '\0')
-		return s->is_stated ? BOUNDS_STATED : bound->caveat != NULL ?
-		    BOUNDS_GUESSED : BOUNDS_MAXIMUM;
+		return bound->caveat != NULL ? BOUNDS_GUESSED : BOUNDS_MAXIMUM;
 	if (bound->caveat != NULL)
 		return BOUNDS_STATED;
 	return bound->most[0] != '\0' ? BOUNDS_OPEN : BOUNDS_FIRM;
@@ -90,53 +93,53 @@ survey_row(struct survey *s, struct jtext input)
 static int
 survey_chunk(struct batch *b, const char *const *params, void *arg)
 {
-	struct jtext_iter	 it;
-	struct jtext		 row;
-	struct buf		 rows;
-	int			 rc;
+	SCOPED_BUF struct buf rows = { .max = 6 * strlen(params[1]) + 64 };
+	struct jtext_iter it;
+	struct jtext row;
 
-	buf_init(&rows, 6 * strlen(params[1]) + 64);
-	rc = jtext_clean(params[1], strlen(params[1]), &rows);
-	jtext_iter_init(&it, rc == 0 ? jtext_of(&rows) : (struct jtext){ 0 });
-	while (rc == 0 && jtext_iter_next(&it, NULL, &row))
-		if (jtext_child(row, "input").at != NULL &&
-		    jtext_child(row, "skip").at == NULL)
-			rc = survey_row(arg, jtext_child(row, "input"));
-	buf_done(&rows);
-	if (rc != 0)
-		cli_fail(b->cli, NULL, "out of memory");
-	return rc != 0 ? EXIT_CODE_FAILED : 0;
+	if (jtext_clean(params[1], strlen(params[1]), &rows) != 0)
+		return batch_fail_memory(b);
+	jtext_iter_init(&it, jtext_of(&rows));
+	while (jtext_iter_next(&it, NULL, &row)) {
+		const struct jtext input = jtext_child(row, "input");
+
+		if (input.at == NULL || jtext_child(row, "skip").at != NULL)
+			continue;
+		if (survey_row(arg, input) != 0)
+			return batch_fail_memory(b);
+	}
+	return 0;
 }
 
 int
 bounds_read(struct batch *b, FILE *notes, struct bounds *ret)
 {
-	PGresult			*res = db_query(b->cli, kind_sql, 2,
-					    (const char *[]){ b->kind,
-					    b->customer });
-	const char			*name = db_text(res, 0, "provider");
-	const struct conf_provider	*p = name == NULL ||
-					    b->cli->conf == NULL ? NULL :
-					    conf_find_provider(b->cli->conf,
-					    name);
-	struct survey			 s = { .batch = b, .notes = notes,
-					    .name = name, .ret = ret };
-	int				 rc = res != NULL ? 0 :
-					    EXIT_CODE_FAILED;
+	SCOPED_ROWS PGresult *res = db_query(b->cli, kind_sql, 2,
+	    (const char *[]){ b->kind, b->customer });
+	const char *name = db_text(res, 0, "provider");
+	struct survey s = { .batch = b, .notes = notes, .name = name,
+	    .ret = ret };
 
-	*ret = (struct bounds){ .weakest = BOUNDS_UNKNOWN, .has_limit =
-	    b->job.max_spend[0] != '\0' || db_bool(res, 0, "has_budget") };
-	if (ret->has_limit && p != NULL && !b->request.has_steps) {
-		s.provider = p->provider;
-		s.model = b->model != NULL ? b->model :
-		    db_text(res, 0, "model");
-		s.input_model = db_text(res, 0, "input_model");
-		s.is_stated = db_bool(res, 0, "is_stated");
-		ret->weakest = BOUNDS_FIRM;
-		rc = chunks_send(b, survey_chunk, &s);
-	} else if (p != NULL && !b->request.has_steps) {
+	*ret = (struct bounds){ .weakest = BOUNDS_UNKNOWN,
+	    .has_limit = b->job.max_spend[0] != '\0' ||
+	    db_bool(res, 0, "has_budget") };
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	if (name == NULL || b->cli->conf == NULL || b->request.has_steps)
+		return 0;
+
+	const struct conf_provider *p = conf_find_provider(b->cli->conf, name);
+
+	if (p == NULL)
+		return 0;
+	if (!ret->has_limit) {
 		note_price(&s, b->model);
+		return 0;
 	}
-	PQclear(res);
-	return rc;
+	s.provider = p->provider;
+	s.model = text_or(b->model, db_text(res, 0, "model"));
+	s.input_model = db_text(res, 0, "input_model");
+	s.is_stated = db_bool(res, 0, "is_stated");
+	ret->weakest = BOUNDS_FIRM;
+	return chunks_send(b, survey_chunk, &s);
 }

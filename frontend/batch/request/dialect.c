@@ -7,10 +7,13 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
-#include "common/mem.h"
+#include "common/jout.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/batch/batch.h"
+#include "frontend/lib/command/json_text.h"
 
 enum { LAYERS_MAX = 8, DEPTH_MAX = 24, CYCLE_DEPTH = 100,
     CYCLE_STEPS = 1000000, MOVED_MAX = 1000, MOVED_NAME = 32 };
@@ -26,7 +29,6 @@ enum { LAYERS_MAX = 8, DEPTH_MAX = 24, CYCLE_DEPTH = 100,
 struct adapter {
 	struct jtext	 root, keywords, demands;
 	struct buf	*out;
-	int		 rc;
 	bool		 is_beyond;	/* the subset cannot express it */
 	struct jtext	 moved[MOVED_MAX];	/* to the root's $defs */
 	size_t		 nmoved;
@@ -75,11 +77,10 @@ is_entry_for(char *entry, const char *name, struct jtext value)
 }
 
 static bool
-takes(struct adapter *a, const char *name, struct jtext value)
+takes(const struct adapter *a, const char *name, struct jtext value)
 {
-	struct jtext_iter	 it;
-	struct jtext		 v;
-	bool			 is_taken = false;
+	struct jtext_iter it;
+	struct jtext v;
 
 	if (jtext_is_empty(a->keywords) || fill_is_listed(STRUCTURE, name))
 		return true;
@@ -90,54 +91,60 @@ takes(struct adapter *a, const char *name, struct jtext value)
 			    (const char[]){ '(', '?', *s }, 3) != NULL)
 				return false;
 	jtext_iter_init(&it, a->keywords);
-	while (!is_taken && a->rc == 0 && jtext_iter_next(&it, NULL, &v)) {
-		char	*entry = NULL;
+	while (jtext_iter_next(&it, NULL, &v)) {
+		SCOPED_TEXT char *entry = json_text_dup(v);
 
-		is_taken = (a->rc = jtext_dup_text(v, &entry)) == 0 &&
-		    is_entry_for(entry, name, value);
-		mem_free(entry);
+		if (is_entry_for(entry, name, value))
+			return true;
 	}
-	return is_taken;
+	return false;
 }
 
 /* A schema that takes very long to walk counts as recursive. */
 static bool
 is_recursive(struct jtext root, struct jtext v, int depth, size_t *steps)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
+	struct jtext_iter it;
+	struct jtext key, value;
 
 	if (depth > CYCLE_DEPTH || ++*steps > CYCLE_STEPS)
 		return true;
 	if (jtext_type(v) != JTEXT_OBJECT && jtext_type(v) != JTEXT_ARRAY)
 		return false;
-	for (jtext_iter_init(&it, v); jtext_iter_next(&it, &key, &value);)
-		if (is_recursive(root, it.is_object && jtext_is(key, "$ref") ?
-		    fields_follow_ref(root, value) : value, depth + 1, steps))
+	for (jtext_iter_init(&it, v); jtext_iter_next(&it, &key, &value);) {
+		if (it.is_object && jtext_is(key, "$ref"))
+			value = fields_follow_ref(root, value);
+		if (is_recursive(root, value, depth + 1, steps))
 			return true;
+	}
 	return false;
+}
+
+/* References can multiply a schema, so every loop ends at the buffer's cap. */
+static bool
+has_room(const struct adapter *a)
+{
+	return buf_status(a->out) == 0;
 }
 
 static void
 put(struct adapter *a, const char *text, size_t len)
 {
-	if (a->rc == 0)
-		a->rc = buf_put(a->out, text, len);
+	buf_put(a->out, text, len);
 }
 
-static void
-put_member(struct adapter *a, const char *name, struct jtext value)
-{
-	if (a->rc == 0)
-		a->rc = fill_prefix(a->out, name);
-	if (value.at != NULL)
-		put(a, value.at, value.len);
-}
-
+/* Begins a member or, without a name, an element.  Its value follows. */
 static void
 put_name(struct adapter *a, const char *name)
 {
-	put_member(a, name, (struct jtext){ NULL, 0 });
+	jout_raw(a->out, name, "");
+}
+
+static void
+copy_value(struct adapter *a, const char *name, struct jtext value)
+{
+	put_name(a, name);
+	put(a, value.at, value.len);
 }
 
 static struct jtext
@@ -214,7 +221,11 @@ has_item(struct jtext list, struct jtext item)
 static struct jtext
 branches_of(const struct merged *m)
 {
-	return get(m, "anyOf").at != NULL ? get(m, "anyOf") : get(m, "oneOf");
+	const struct jtext any = get(m, "anyOf");
+
+	if (any.at != NULL)
+		return any;
+	return get(m, "oneOf");
 }
 
 static bool
@@ -255,15 +266,15 @@ moved_name(const struct adapter *a, size_t n, char ret[MOVED_NAME])
 static void
 put_ref(struct adapter *a, struct jtext ref)
 {
-	const struct jtext	 target = fields_follow_ref(a->root, ref);
-	const size_t		 head = strlen("\"#/$defs/");
-	char			 name[MOVED_NAME];
-	size_t			 n = 0;
+	const struct jtext target = fields_follow_ref(a->root, ref);
+	const size_t head = strlen("\"#/$defs/");
+	char name[MOVED_NAME];
+	size_t n = 0;
 
 	if (target.at == NULL || jtext_is(ref, "#") ||
 	    (jtext_starts(ref, "#/$defs/") &&
 	    memchr(ref.at + head, '/', ref.len - head) == NULL)) {
-		put_member(a, "$ref", ref);
+		copy_value(a, "$ref", ref);
 		return;
 	}
 	while (n < a->nmoved && a->moved[n].at != target.at)
@@ -273,44 +284,41 @@ put_ref(struct adapter *a, struct jtext ref)
 	else if (n == a->nmoved)
 		a->moved[a->nmoved++] = target;
 	put_name(a, "$ref");
-	if (a->rc == 0)
-		a->rc = buf_printf(a->out, "\"#/$defs/%s\"", moved_name(a, n,
-		    name));
+	buf_printf(a->out, "\"#/$defs/%s\"", moved_name(a, n, name));
 }
 
 /* It comes last, when the references of all other keywords are known. */
 static void
 put_definitions(struct adapter *a, const struct merged *root)
 {
-	const struct jtext	 defs = jtext_child(a->root, "$defs");
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
-	char			 name[MOVED_NAME];
+	const struct jtext defs = jtext_child(a->root, "$defs");
+	struct jtext_iter it;
+	struct jtext key, value;
+	char name[MOVED_NAME];
 
 	if (jtext_type(defs) != JTEXT_OBJECT && a->nmoved == 0)
 		return;
-	put_name(a, "$defs");
-	put(a, "{", 1);
+	jout_object(a->out, "$defs");
 	jtext_iter_init(&it, defs);
-	while (a->rc == 0 && it.is_object &&
+	while (has_room(a) && it.is_object &&
 	    jtext_iter_next(&it, &key, &value)) {
-		put_member(a, NULL, key);
+		copy_value(a, NULL, key);
 		put(a, ":", 1);
 		put_schema(a, root, value, USE_PLAIN);
 	}
-	for (size_t n = 0; a->rc == 0 && n < a->nmoved; n++) {
+	for (size_t n = 0; has_room(a) && n < a->nmoved; n++) {
 		put_name(a, moved_name(a, n, name));
 		put_schema(a, root, a->moved[n], USE_PLAIN);
 	}
-	put(a, "}", 1);
+	jout_end_object(a->out);
 }
 
 /* A list of schemas, or an object of them, which are properties. */
 static void
 put_schemas(struct adapter *a, const struct merged *m, struct jtext v)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
+	struct jtext_iter it;
+	struct jtext key, value;
 
 	if (jtext_type(v) != JTEXT_OBJECT && jtext_type(v) != JTEXT_ARRAY) {
 		put(a, v.at, v.len);
@@ -318,26 +326,30 @@ put_schemas(struct adapter *a, const struct merged *m, struct jtext v)
 	}
 	put(a, v.at, 1);
 	jtext_iter_init(&it, v);
-	while (a->rc == 0 && jtext_iter_next(&it, &key, &value)) {
+	while (has_room(a) && jtext_iter_next(&it, &key, &value)) {
+		enum use use = USE_PLAIN;
+
+		if (v.at == branches_of(m).at)
+			use = USE_BRANCH;
+		else if (it.is_object && demands(a, "required") &&
+		    !has_item(get(m, "required"), key))
+			use = USE_OPTIONAL;
 		put_name(a, NULL);
 		if (it.is_object) {
 			put(a, key.at, key.len);
 			put(a, ":", 1);
 		}
-		put_schema(a, m, value, v.at == branches_of(m).at ? USE_BRANCH :
-		    it.is_object && demands(a, "required") &&
-		    !has_item(get(m, "required"), key) ? USE_OPTIONAL :
-		    USE_PLAIN);
+		put_schema(a, m, value, use);
 	}
 	put(a, v.at + v.len - 1, 1);
 }
 
 static void
-add_note(struct adapter *a, struct merged *m, const char *name, struct jtext v)
+add_note(struct merged *m, const char *name, struct jtext v)
 {
-	if (a->rc == 0 && (a->rc = buf_printf(&m->notes, "%s%s: ",
-	    buf_left(&m->notes) > 0 ? ", " : "", name)) == 0)
-		a->rc = jtext_put_text(v, &m->notes);
+	buf_printf(&m->notes, "%s%s: ", text_if(buf_left(&m->notes) > 0, ", "),
+	    name);
+	(void)jtext_put_text(v, &m->notes);
 }
 
 static void
@@ -349,14 +361,13 @@ put_untaken(struct adapter *a, struct merged *m, const char *name,
 		put_schemas(a, m, v);
 	} else if (strcmp(name, "const") == 0 && get(m, "enum").at == NULL &&
 	    (jtext_type(v) == JTEXT_STRING || jtext_type(v) == JTEXT_NUMBER)) {
-		put_name(a, "enum");
-		put(a, "[", 1);
-		put(a, v.at, v.len);
-		put(a, "]", 1);
+		jout_array(a->out, "enum");
+		copy_value(a, NULL, v);
+		jout_end_array(a->out);
 	} else if (fill_is_listed("allOf,prefixItems", name)) {
 		a->is_beyond = true;
 	} else {
-		add_note(a, m, name, v);
+		add_note(m, name, v);
 	}
 }
 
@@ -377,32 +388,31 @@ omits_type(const struct adapter *a, const struct merged *m)
 static void
 put_without_null(struct adapter *a, const char *name, struct jtext list)
 {
-	const bool		 is_type = strcmp(name, "type") == 0;
-	struct jtext_iter	 it;
-	struct jtext		 v, kept = { NULL, 0 };
-	size_t			 count = 0;
+	const bool is_type = strcmp(name, "type") == 0;
+	const struct jtext null = is_type ? NULL_TYPE : NULL_VALUE;
+	struct jtext_iter it;
+	struct jtext v, kept = { NULL, 0 };
+	size_t count = 0;
 
 	for (jtext_iter_init(&it, list); jtext_iter_next(&it, NULL, &v);)
-		if (!has_item(v, is_type ? NULL_TYPE : NULL_VALUE) &&
-		    count++ == 0)
+		if (!has_item(v, null) && count++ == 0)
 			kept = v;
 	if (is_type && count == 1) {
-		put_member(a, name, kept);
+		copy_value(a, name, kept);
 		return;
 	}
-	put_name(a, name);
-	put(a, "[", 1);
+	jout_array(a->out, name);
 	for (jtext_iter_init(&it, list); jtext_iter_next(&it, NULL, &v);)
-		if (!has_item(v, is_type ? NULL_TYPE : NULL_VALUE))
-			put_member(a, NULL, v);
-	put(a, "]", 1);
+		if (!has_item(v, null))
+			copy_value(a, NULL, v);
+	jout_end_array(a->out);
 }
 
 static void
 put_keyword(struct adapter *a, struct merged *m, const char *name,
     struct jtext v)
 {
-	const bool	 has_properties = get(m, "properties").at != NULL;
+	const bool has_properties = get(m, "properties").at != NULL;
 
 	if (fill_is_listed(ANNOTATIONS ",$ref,$defs,definitions,description",
 	    name) || (strcmp(name, "type") == 0 && omits_type(a, m)) ||
@@ -426,48 +436,44 @@ put_keyword(struct adapter *a, struct merged *m, const char *name,
 		put_name(a, name);
 		put_schemas(a, m, v);
 	} else {
-		put_member(a, name, v);
+		copy_value(a, name, v);
 	}
 }
 
 static void
 put_description(struct adapter *a, const struct merged *m)
 {
-	const struct jtext	 given = get(m, "description");
-	struct buf		 text;
+	const struct jtext given = get(m, "description");
+	SCOPED_BUF struct buf text = { .max = INPUT_BYTES_MAX };
 
 	if (buf_left(&m->notes) == 0) {
 		if (given.at != NULL)
-			put_member(a, "description", given);
+			copy_value(a, "description", given);
 		return;
 	}
-	put_name(a, "description");
-	buf_init(&text, INPUT_BYTES_MAX);
-	if (a->rc == 0 && given.at != NULL)
-		a->rc = jtext_put_text(given, &text);
-	if (a->rc == 0 && (a->rc = buf_printf(&text, "%s{%s}",
-	    buf_left(&text) > 0 ? "\n\n" : "", buf_text(&m->notes))) == 0)
-		a->rc = text_put_json(a->out, buf_text(&text), buf_left(&text));
-	buf_done(&text);
+	if (given.at != NULL)
+		(void)jtext_put_text(given, &text);
+	buf_printf(&text, "%s{%s}", text_if(buf_left(&text) > 0, "\n\n"),
+	    buf_text(&m->notes));
+	a->is_beyond |= buf_status(&text) != 0;
+	jout_bytes(a->out, "description", buf_text(&text), buf_left(&text));
 }
 
 static void
 close_object(struct adapter *a, const struct merged *m)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
+	struct jtext_iter it;
+	struct jtext key, value;
 
 	if (demands(a, "required")) {
-		put_name(a, "required");
-		put(a, "[", 1);
+		jout_array(a->out, "required");
 		jtext_iter_init(&it, get(m, "properties"));
 		while (jtext_iter_next(&it, &key, &value))
-			put_member(a, NULL, key);
-		put(a, "]", 1);
+			copy_value(a, NULL, key);
+		jout_end_array(a->out);
 	}
 	if (demands(a, "closed") || get(m, "additionalProperties").at == NULL)
-		put_member(a, "additionalProperties",
-		    (struct jtext){ "false", 5 });
+		jout_bool(a->out, "additionalProperties", false);
 }
 
 static bool
@@ -497,18 +503,16 @@ is_free_form(const struct merged *m)
 static void
 put_keywords(struct adapter *a, struct merged *m)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
+	struct jtext_iter it;
+	struct jtext key, value;
 
 	for (size_t i = 0; i < m->count; i++) {
 		jtext_iter_init(&it, m->layers[i]);
-		while (a->rc == 0 && jtext_iter_next(&it, &key, &value)) {
-			char	*name = NULL;
+		while (has_room(a) && jtext_iter_next(&it, &key, &value)) {
+			SCOPED_TEXT char *name = json_text_dup(key);
 
-			if ((a->rc = jtext_dup_text(key, &name)) == 0 &&
-			    get(m, name).at == value.at)
+			if (get(m, name).at == value.at)
 				put_keyword(a, m, name, value);
-			mem_free(name);
 		}
 	}
 	if (get(m, "properties").at != NULL)
@@ -520,22 +524,26 @@ put_keywords(struct adapter *a, struct merged *m)
 static void
 inherit_type(struct adapter *a, struct merged *m, struct buf *text)
 {
-	const struct jtext	 type = get(m->parent, "type");
+	const struct jtext type = get(m->parent, "type");
 
-	if (type.at == NULL || get(m, "type").at != NULL || a->rc != 0 ||
+	if (type.at == NULL || get(m, "type").at != NULL ||
 	    m->count == LAYERS_MAX || !omits_type(a, m->parent))
 		return;
-	if ((a->rc = buf_printf(text, "{\"type\":%.*s}", (int)type.len,
-	    type.at)) == 0)
+	jout_object(text, NULL);
+	jout_raw(text, "type", "");
+	buf_put(text, type.at, type.len);
+	jout_end_object(text);
+	if (buf_status(text) == 0)
 		m->layers[m->count++] = jtext_of(text);
+	else
+		a->is_beyond = true;
 }
 
 static void
 put_merged(struct adapter *a, struct merged *m, enum use use)
 {
-	struct buf	 inherited;
+	SCOPED_BUF struct buf inherited = { .max = INPUT_BYTES_MAX };
 
-	buf_init(&inherited, INPUT_BYTES_MAX);
 	buf_init(&m->notes, INPUT_BYTES_MAX);
 	if (use == USE_BRANCH)
 		inherit_type(a, m, &inherited);
@@ -543,8 +551,8 @@ put_merged(struct adapter *a, struct merged *m, enum use use)
 	put_keywords(a, m);
 	if (m->parent == NULL)
 		put_definitions(a, m);
+	a->is_beyond |= buf_status(&m->notes) != 0;
 	buf_done(&m->notes);
-	buf_done(&inherited);
 }
 
 /* Where every property is required, null stands for an absent one. */
@@ -552,19 +560,17 @@ static void
 put_schema(struct adapter *a, const struct merged *parent, struct jtext schema,
     enum use use)
 {
-	static const char or_null[] = "},{\"type\":\"null\"}]";
-	struct merged	 m = { .parent = parent, .layers = { schema },
-			    .count = 1,
-			    .depth = parent != NULL ? parent->depth + 1 : 0 };
-	struct jtext	 ref;
-	bool		 adds_null;
+	struct merged m = { .parent = parent, .layers = { schema }, .count = 1,
+	    .depth = parent != NULL ? parent->depth + 1 : 0 };
 
 	if (jtext_type(schema) != JTEXT_OBJECT || m.depth > DEPTH_MAX) {
 		a->is_beyond |= demands(a, "closed") || m.depth > DEPTH_MAX;
 		put(a, schema.at, schema.len);
 		return;
 	}
-	ref = merge(a, &m);
+
+	const struct jtext ref = merge(a, &m);
+
 	if (parent == NULL && (ref.at != NULL || (demands(a, "object") &&
 	    (!jtext_is(get(&m, "type"), "object") ||
 	    branches_of(&m).at != NULL))))
@@ -573,28 +579,40 @@ put_schema(struct adapter *a, const struct merged *parent, struct jtext schema,
 	    demands(a, "plain_enums") &&
 	    has_item(get(&m, "enum"), NULL_VALUE) &&
 	    !has_one_child(get(&m, "enum"));
-	adds_null = m.drops_null ||
+
+	const bool adds_null = m.drops_null ||
 	    (use == USE_OPTIONAL && !takes_null(a->root, schema, 0));
-	put(a, "{\"anyOf\":[{", adds_null ? strlen("{\"anyOf\":[{") : 1);
+
+	/* The caller has written the comma or the name. */
+	put(a, "{", 1);
+	if (adds_null) {
+		jout_array(a->out, "anyOf");
+		jout_object(a->out, NULL);
+	}
 	if (ref.at != NULL)
 		put_ref(a, ref);
 	else
 		put_merged(a, &m, use);
-	if (adds_null)
-		put(a, or_null, strlen(or_null));
-	put(a, "}", 1);
+	if (adds_null) {
+		jout_end_object(a->out);
+		jout_object(a->out, NULL);
+		jout_string(a->out, "type", "null");
+		jout_end_object(a->out);
+		jout_end_array(a->out);
+	}
+	jout_end_object(a->out);
 }
 
 bool
 dialect_adapt(struct jtext schema, struct jtext rules, struct buf *out)
 {
-	struct adapter	 a = { .root = schema, .out = out,
-			    .keywords = jtext_child(rules, "keywords"),
-			    .demands = jtext_child(rules, "demands") };
-	size_t		 steps = 0;
+	struct adapter a = { .root = schema, .out = out,
+	    .keywords = jtext_child(rules, "keywords"),
+	    .demands = jtext_child(rules, "demands") };
+	size_t steps = 0;
 
 	if (demands(&a, "acyclic") && is_recursive(schema, schema, 0, &steps))
 		return false;
 	put_schema(&a, NULL, schema, USE_PLAIN);
-	return a.rc == 0 && !a.is_beyond;
+	return has_room(&a) && !a.is_beyond;
 }

@@ -1,6 +1,7 @@
 /*
  * fields.c - the JSON Schema of a batch's answers, from --fields or --schema.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "common/decode.h"
@@ -8,9 +9,11 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/batch/batch.h"
 #include "frontend/lib/command/input.h"
+#include "frontend/lib/command/json_text.h"
 
 static const char *const	types[][2] = {
 	{ "string,str,text", "string" }, { "integer,int", "integer" },
@@ -33,10 +36,9 @@ is_integer(const char *s)
 static int
 put_choices(struct buf *out, char *list)
 {
-	const char	*choices[ROW_FIELDS_MAX];
-	size_t		 n = 0;
-	bool		 is_numeric = true;
-	int		 rc;
+	const char *choices[ROW_FIELDS_MAX];
+	size_t n = 0;
+	bool is_numeric = true;
 
 	for (char *s; (s = strsep(&list, "|")) != NULL; n++) {
 		if (n == ROW_FIELDS_MAX || *(s = decode_trim(s)) == '\0')
@@ -44,21 +46,24 @@ put_choices(struct buf *out, char *list)
 		choices[n] = s;
 		is_numeric &= is_integer(s);
 	}
-	rc = buf_printf(out, "{\"type\":\"%s\",\"enum\":[", is_numeric ?
+	buf_printf(out, "{\"type\":\"%s\",\"enum\":[", is_numeric ?
 	    "integer" : "string");
-	for (size_t i = 0; rc == 0 && i < n; i++)
-		if ((rc = fill_prefix(out, NULL)) == 0)
-			rc = is_numeric ? buf_puts(out, choices[i]) :
-			    text_put_json(out, choices[i], strlen(choices[i]));
-	return rc != 0 ? rc : buf_puts(out, "]}");
+	for (size_t i = 0; i < n; i++) {
+		(void)fill_prefix(out, NULL);
+		if (is_numeric)
+			buf_puts(out, choices[i]);
+		else
+			text_put_json(out, choices[i], strlen(choices[i]));
+	}
+	buf_puts(out, "]}");
+	return buf_status(out);
 }
 
 static int
 put_type(struct buf *out, char *type)
 {
-	const size_t	 len = strlen(type);
-	char		 string[] = "string";
-	int		 rc;
+	const size_t len = strlen(type);
+	char string[] = "string";
 
 	if (fill_is_listed("list,array", type) ||
 	    (len > 2 && strcmp(type + len - 2, "[]") == 0)) {
@@ -66,22 +71,28 @@ put_type(struct buf *out, char *type)
 			type[len - 2] = '\0';
 		else
 			type = string;
-		if ((rc = buf_puts(out, "{\"type\":\"array\",\"items\":")) == 0)
-			rc = put_type(out, type);
-		return rc != 0 ? rc : buf_putc(out, '}');
+		buf_puts(out, "{\"type\":\"array\",\"items\":");
+
+		const int rc = put_type(out, type);
+
+		if (rc != 0)
+			return rc;
+		buf_putc(out, '}');
+		return buf_status(out);
 	}
 	for (size_t i = 0; types[i][0] != NULL; i++)
 		if (fill_is_listed(types[i][0], type))
 			return buf_printf(out, "{\"type\":\"%s\"}",
 			    types[i][1]);
-	return strchr(type, '|') == NULL || strchr("([{", *type) != NULL ?
-	    PO_EINVAL : put_choices(out, type);
+	if (strchr(type, '|') == NULL || strchr("([{", *type) != NULL)
+		return PO_EINVAL;
+	return put_choices(out, type);
 }
 
 static int
 add_field(struct batch *b, const char *name)
 {
-	struct prompt	*p = &b->prompt;
+	struct prompt *p = &b->prompt;
 
 	for (size_t i = 0; i < p->nfields; i++)
 		if (strcmp(p->fields[i], name) == 0)
@@ -90,52 +101,50 @@ add_field(struct batch *b, const char *name)
 	if (p->nfields == ANSWERS_MAX)
 		return cli_usage(b->cli, "there are more than %d fields",
 		    ANSWERS_MAX);
-	return (p->fields[p->nfields++] = mem_strdup(name)) != NULL ? 0 :
-	    cli_usage(b->cli, "out of memory");
+	p->fields[p->nfields++] = mem_strdup(name);
+	return 0;
 }
 
 static int
 put_field(struct batch *b, char *word)
 {
-	char	 string[] = "string", *type = word;
-	char	*name = decode_trim(strsep(&type, ":="));
+	char string[] = "string", *type = word;
+	char *name = decode_trim(strsep(&type, ":="));
 
+	type = type != NULL ? decode_trim(type) : string;
 	if (*name == '\0' || strpbrk(name, "|()[]{}") != NULL ||
 	    fill_prefix(&b->prompt.schema, name) != 0 ||
-	    put_type(&b->prompt.schema, type != NULL ? decode_trim(type) :
-	    string) != 0)
+	    put_type(&b->prompt.schema, type) != 0)
 		return cli_usage(b->cli, "--fields: \"%s\": a field is NAME, "
 		    "NAME:TYPE or NAME:A|B|C; the types are string, integer, "
 		    "number, boolean and TYPE[]", name);
 	return add_field(b, name);
 }
 
+/* Rows' keys hash this schema, so its bytes must not change. */
 int
 fields_parse(struct batch *b, const char *list)
 {
-	struct prompt	*p = &b->prompt;
-	char		*copy = mem_strdup(list), *rest = copy;
-	int		 rc = 0, err;
+	struct prompt *p = &b->prompt;
+	SCOPED_TEXT char *copy = mem_strdup(list);
 
-	err = copy == NULL ? PO_ENOMEM : buf_puts(&p->schema,
-	    "{\"type\":\"object\",\"properties\":{");
-	while (err == 0 && rc == 0 && rest != NULL)
-		rc = put_field(b, strsep(&rest, ","));
-	mem_free(copy);
-	if (rc != 0)
-		return rc;
-	if (err == 0)
-		err = buf_puts(&p->schema, "},\"required\":[");
-	for (size_t i = 0; err == 0 && i < p->nfields; i++)
-		if ((err = fill_prefix(&p->schema, NULL)) == 0)
-			err = text_put_json(&p->schema, p->fields[i],
-			    strlen(p->fields[i]));
+	buf_puts(&p->schema, "{\"type\":\"object\",\"properties\":{");
+	for (char *rest = copy; rest != NULL;)
+		if (put_field(b, strsep(&rest, ",")) != 0)
+			return EXIT_CODE_USAGE;
+	buf_puts(&p->schema, "},\"required\":[");
+	for (size_t i = 0; i < p->nfields; i++) {
+		(void)fill_prefix(&p->schema, NULL);
+		text_put_json(&p->schema, p->fields[i], strlen(p->fields[i]));
+	}
 	p->is_strict = true;
 	/* Other members in an answer do no harm. */
-	return err == 0 && buf_printf(&p->closed,
-	    "%s],\"additionalProperties\":false}", buf_text(&p->schema)) == 0 &&
-	    buf_puts(&p->schema, "]}") == 0 ? 0 :
-	    cli_usage(b->cli, "out of memory");
+	buf_printf(&p->closed, "%s],\"additionalProperties\":false}",
+	    buf_text(&p->schema));
+	buf_puts(&p->schema, "]}");
+	if (buf_status(&p->schema) != 0 || buf_status(&p->closed) != 0)
+		return cli_usage(b->cli, "out of memory");
+	return 0;
 }
 
 /* The closed copy of a schema.  Rows' keys hash it, so it must not change. */
@@ -143,7 +152,6 @@ struct closing {
 	struct prompt	*prompt;
 	struct jtext	 root;
 	const char	*bad;		/* the first invalid keyword */
-	bool		 is_too_large;
 };
 
 static void	close_schema(struct closing *, struct jtext);
@@ -176,14 +184,14 @@ count_children(struct jtext v)
 struct jtext
 fields_follow_ref(struct jtext v, struct jtext ref)
 {
-	char	*text = NULL, *rest, *name, *at;
+	if (!jtext_is(ref, "#") && !jtext_starts(ref, "#/"))
+		return (struct jtext){};
 
-	if (!(jtext_is(ref, "#") || jtext_starts(ref, "#/")) ||
-	    jtext_dup_text(ref, &text) != 0)
-		return (struct jtext){ 0 };
-	rest = text[1] == '/' ? text + 2 : NULL;
-	while ((name = strsep(&rest, "/")) != NULL) {
-		for (at = name; (at = strchr(at, '~')) != NULL; at++) {
+	SCOPED_TEXT char *text = json_text_dup(ref);
+	char *rest = text[1] == '/' ? text + 2 : NULL;
+
+	for (char *name; (name = strsep(&rest, "/")) != NULL;) {
+		for (char *at = name; (at = strchr(at, '~')) != NULL; at++) {
 			if (at[1] != '0' && at[1] != '1')
 				continue;
 			*at = at[1] == '0' ? '~' : '/';
@@ -191,7 +199,6 @@ fields_follow_ref(struct jtext v, struct jtext ref)
 		}
 		v = jtext_child(v, name);
 	}
-	mem_free(text);
 	return v;
 }
 
@@ -209,11 +216,11 @@ bad_keyword(struct jtext o, struct jtext root)
 {
 	static const char *const arrays[] = { "required", "enum", "anyOf",
 	    "oneOf", "allOf", "prefixItems" };
-	const struct jtext	 step = jtext_child(o, "multipleOf");
-	const struct jtext	 ref = jtext_child(o, "$ref");
-	const struct jtext	 target = fields_follow_ref(root, ref);
+	const struct jtext step = jtext_child(o, "multipleOf");
+	const struct jtext ref = jtext_child(o, "$ref");
+	const struct jtext target = fields_follow_ref(root, ref);
 
-	for (size_t i = 0; i < sizeof(arrays) / sizeof(arrays[0]); i++)
+	for (size_t i = 0; i < countof(arrays); i++)
 		if (!is_of(o, arrays[i], JTEXT_ARRAY))
 			return arrays[i];
 	if (!is_of(o, "properties", JTEXT_OBJECT))
@@ -228,7 +235,7 @@ bad_keyword(struct jtext o, struct jtext root)
 static void
 put(struct closing *c, const char *text, size_t len)
 {
-	c->is_too_large |= buf_put(&c->prompt->closed, text, len) != 0;
+	buf_put(&c->prompt->closed, text, len);
 }
 
 /* Copies a list or an object but for its last bracket, each child by close. */
@@ -258,12 +265,8 @@ close_part(struct closing *c, struct jtext key, struct jtext value)
 static void
 close_keyword(struct closing *c, struct jtext key, struct jtext value)
 {
-	char	*name = NULL;
+	SCOPED_TEXT char *name = json_text_dup(key);
 
-	if (jtext_dup_text(key, &name) != 0) {
-		c->is_too_large = true;
-		return;
-	}
 	if (fill_is_listed("oneOf,allOf,not,if", name) ||
 	    (strcmp(name, "additionalProperties") == 0 && *value.at != 'f'))
 		c->prompt->is_strict = false;
@@ -277,16 +280,15 @@ close_keyword(struct closing *c, struct jtext key, struct jtext value)
 	} else {
 		put(c, value.at, value.len);
 	}
-	mem_free(name);
 }
 
 /* Forbids other members where the schema does not say, as vendors' SDKs do. */
 static void
 close_schema(struct closing *c, struct jtext o)
 {
-	static const char	 closed[] = ",\"additionalProperties\":false";
-	const struct jtext	 properties = jtext_child(o, "properties");
-	const struct jtext	 required = jtext_child(o, "required");
+	static const char closed[] = ",\"additionalProperties\":false";
+	const struct jtext properties = jtext_child(o, "properties");
+	const struct jtext required = jtext_child(o, "required");
 
 	if (jtext_type(o) == JTEXT_ARRAY) {
 		close_children(c, o, close_part);
@@ -299,9 +301,10 @@ close_schema(struct closing *c, struct jtext o)
 	}
 	if (c->bad != NULL || (c->bad = bad_keyword(o, c->root)) != NULL)
 		return;
-	if (properties.at != NULL ? required.at == NULL ||
-	    count_children(required) < count_children(properties) :
-	    jtext_is(jtext_child(o, "type"), "object"))
+	if (properties.at == NULL && jtext_is(jtext_child(o, "type"), "object"))
+		c->prompt->is_strict = false;
+	if (properties.at != NULL && (required.at == NULL ||
+	    count_children(required) < count_children(properties)))
 		c->prompt->is_strict = false;
 	close_children(c, o, close_keyword);
 	if (properties.at != NULL &&
@@ -313,22 +316,19 @@ close_schema(struct closing *c, struct jtext o)
 static int
 add_fields(struct batch *b, struct jtext properties)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
-	int			 rc = 0;
+	struct jtext_iter it;
+	struct jtext key, value;
 
 	jtext_iter_init(&it, properties);
-	while (rc == 0 && it.is_object && jtext_iter_next(&it, &key, &value)) {
-		char	*name = NULL;
+	while (it.is_object && jtext_iter_next(&it, &key, &value)) {
+		SCOPED_TEXT char *name = json_text_dup(key);
 
-		if (jtext_dup_text(key, &name) != 0)
-			return cli_usage(b->cli, "out of memory");
 		/* Of a name that is there twice, the last one counts. */
-		if (jtext_child(properties, name).at == value.at)
-			rc = add_field(b, name);
-		mem_free(name);
+		if (jtext_child(properties, name).at == value.at &&
+		    add_field(b, name) != 0)
+			return EXIT_CODE_USAGE;
 	}
-	return rc;
+	return 0;
 }
 
 static struct jtext
@@ -343,21 +343,21 @@ static int
 take_schema(struct batch *b, struct jtext given)
 {
 	/* A response_format of OpenAI's has it inside. */
-	struct jtext	 o = child_or_self(child_or_self(given, "json_schema"),
-			    "schema");
-	struct closing	 c = { .prompt = &b->prompt, .root = o };
+	struct jtext o = child_or_self(child_or_self(given, "json_schema"),
+	    "schema");
+	struct closing c = { .prompt = &b->prompt, .root = o };
 
 	if (!is_set(o, "type") && !is_set(o, "properties") &&
 	    !is_set(o, "$ref"))
-		return cli_usage(b->cli, "--schema: this is not a JSON "
-		    "Schema, "
+		return cli_usage(b->cli, "--schema: this is not a JSON Schema, "
 		    "which has \"type\" and \"properties\"; try --fields");
 	b->prompt.is_strict = true;
 	close_schema(&c, o);
 	if (c.bad != NULL)
 		return cli_usage(b->cli, "--schema: a \"%s\" is invalid",
 		    c.bad);
-	if (c.is_too_large || buf_put(&b->prompt.schema, o.at, o.len) != 0)
+	if (buf_status(&b->prompt.closed) != 0 ||
+	    buf_put(&b->prompt.schema, o.at, o.len) != 0)
 		return cli_usage(b->cli, "--schema: it is too large or deep");
 	if (is_set(o, "$ref"))
 		o = fields_follow_ref(o, jtext_child(o, "$ref"));
@@ -367,23 +367,21 @@ take_schema(struct batch *b, struct jtext given)
 int
 fields_read_schema(struct batch *b, const char *word)
 {
-	const char	*path = word + (word[0] == '@');
-	struct buf	 clean;
-	char		*text = NULL;
-	int		 rc;
+	const char *path = word + (word[0] == '@');
+	SCOPED_TEXT char *text = NULL;
+	int rc;
 
 	if (word[0] == '{' || *path == '\0')
 		rc = input_read(b->cli, word, &text);
 	else
 		rc = input_read_file(b->cli, path, "--schema takes a JSON "
 		    "Schema", &text);
-	if (rc == 0) {
-		buf_init(&clean, 2 * strlen(text));
-		rc = jtext_clean(text, strlen(text), &clean) == 0 ?
-		    take_schema(b, jtext_of(&clean)) :
-		    cli_usage(b->cli, "--schema: it is too large or deep");
-		buf_done(&clean);
-	}
-	mem_free(text);
-	return rc;
+	if (rc != 0)
+		return rc;
+
+	SCOPED_BUF struct buf clean = { .max = 2 * strlen(text) };
+
+	if (jtext_clean(text, strlen(text), &clean) != 0)
+		return cli_usage(b->cli, "--schema: it is too large or deep");
+	return take_schema(b, jtext_of(&clean));
 }

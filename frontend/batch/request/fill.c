@@ -7,9 +7,11 @@
 #include <string.h>
 
 #include "frontend/batch/batch.h"
+#include "common/choice.h"
 #include "common/err.h"
-#include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
+#include "frontend/lib/command/json_text.h"
 #include "frontend/lib/sheet/sheet.h"
 
 enum { SHOWN_DIGITS = 11 };	/* spreadsheets abbreviate longer numbers */
@@ -93,16 +95,19 @@ has_failed(const char *cell)
 static int
 check_calculated(struct row *r, const struct field *f)
 {
-	return strcmp(f->text, XLSX_UNCALCULATED) != 0 ? 0 : refuse(r, f,
-	    "the formula has no stored value; recalculate the workbook in a "
-	    "spreadsheet, and save it");
+	if (strcmp(f->text, XLSX_UNCALCULATED) != 0)
+		return 0;
+	return refuse(r, f, "the formula has no stored value; recalculate the "
+	    "workbook in a spreadsheet, and save it");
 }
 
 static int
 put_file(struct buf *out, const char *path)
 {
-	return buf_puts(out, "{\"$file\":") != 0 || put_string(out, path) != 0 ?
-	    PO_ENOMEM : buf_putc(out, '}');
+	buf_puts(out, "{\"$file\":");
+	put_string(out, path);
+	buf_putc(out, '}');
+	return buf_status(out);
 }
 
 /* Trailing zeros are dropped, so a cell's format does not change the row. */
@@ -173,16 +178,24 @@ may_have_file(const char *json)
 	    fnmatch("*\\\\u00@(24|6[569cC])*", json, FNM_EXTMATCH) == 0;
 }
 
+static bool
+is_file_cell(const struct batch *b, const struct field *f, const char *member,
+    bool is_prose)
+{
+	if (fill_is_listed(b->sheet.attach_columns, f->name))
+		return strstr(f->text, "://") == NULL;
+	return !is_prose && is_users(f) && names_file(f->text, member);
+}
+
 static int
 put_cell(struct batch *b, struct row *r, const struct field *f,
     const char *member, struct buf *out)
 {
-	const char	*s = f->text;
-	const bool	 is_prose = fill_is_required(member) ||
-			    (strcasestr(member, "prompt") != NULL &&
-			    strcasestr(member, "negative") != NULL) ||
-			    fill_is_listed("system,system_prompt,$file",
-			    member);
+	const char *s = f->text;
+	const bool is_prose = fill_is_required(member) ||
+	    (strcasestr(member, "prompt") != NULL &&
+	    strcasestr(member, "negative") != NULL) ||
+	    fill_is_listed("system,system_prompt,$file", member);
 
 	if (*s == '\0' && (fill_is_required(member) || member[0] == '$'))
 		return refuse(r, f, "the cell is empty");
@@ -195,9 +208,7 @@ put_cell(struct batch *b, struct row *r, const struct field *f,
 		return put_string(out, s);
 	if (has_failed(s))
 		return refuse(r, f, "the cell's formula has failed");
-	if (fill_is_listed(b->sheet.attach_columns, f->name) ?
-	    strstr(s, "://") == NULL :
-	    !is_prose && is_users(f) && names_file(s, member)) {
+	if (is_file_cell(b, f, member, is_prose)) {
 		note_use(r, f, FIELD_ATTACHED);
 		return put_file(out, s + (*s == '@'));
 	}
@@ -208,10 +219,13 @@ put_cell(struct batch *b, struct row *r, const struct field *f,
 	if (is_prose)
 		return put_string(out, s);
 	if (fill_is_listed("true,false", s))
-		return buf_puts(out, fold(*s) == 't' ? "true" : "false");
-	if (*s == '{' || *s == '[')
-		return jtext_clean(s, strlen(s), out) == 0 ? 0 : refuse(r, f,
-		    "invalid JSON; use --text if the column is text");
+		return buf_puts(out, bool_text(fold(*s) == 't'));
+	if (*s == '{' || *s == '[') {
+		if (jtext_clean(s, strlen(s), out) == 0)
+			return 0;
+		return refuse(r, f, "invalid JSON; use --text if the column is "
+		    "text");
+	}
 	if (is_garbled_number(s))
 		return refuse(r, f, "write a plain number, empty the cell, or "
 		    "use --text");
@@ -221,9 +235,12 @@ put_cell(struct batch *b, struct row *r, const struct field *f,
 const char *
 fill_next_name(const char **at, size_t *ret_len)
 {
-	const char	*open = strstr(*at, "{{");
-	const char	*close = open != NULL ? strstr(open, "}}") : NULL;
-	const char	*outer;
+	const char *open = strstr(*at, "{{");
+
+	if (open == NULL)
+		return NULL;
+
+	const char *close = strstr(open, "}}"), *outer;
 
 	if (close == NULL)
 		return NULL;
@@ -267,7 +284,7 @@ static int
 put_text(struct batch *b, struct row *r, const struct field *f, bool is_prompt,
     struct buf *out)
 {
-	const bool	 is_attached = is_prompt && is_attachment(b, f, true);
+	const bool is_attached = is_prompt && is_attachment(b, f, true);
 
 	if (check_calculated(r, f) != 0)
 		return PO_EINVAL;
@@ -280,31 +297,35 @@ put_text(struct batch *b, struct row *r, const struct field *f, bool is_prompt,
 		return refuse(r, f, "a nested value cannot be attached; give "
 		    "it a column, or name it in --text");
 	note_use(r, f, is_attached ? FIELD_ATTACHED : FIELD_SENT);
-	return buf_puts(out, is_prompt && f->use == FIELD_ATTACHED ? "" :
-	    f->text);
+	if (is_prompt && f->use == FIELD_ATTACHED)
+		return 0;
+	return buf_puts(out, f->text);
 }
 
 static int
 fill_text(struct batch *b, struct row *r, const char *s, bool is_prompt,
     struct buf *out)
 {
-	struct placeholder	 p;
-	const char		*name, *done = s;
-	size_t			 len;
-	int			 rc = 0;
+	const char *name, *done = s;
 
-	for (; rc == 0 && (name = fill_next_name(&s, &len)) != NULL; done = s) {
+	for (size_t len; (name = fill_next_name(&s, &len)) != NULL; done = s) {
 		if (buf_put(out, done, (size_t)(name - 2 - done)) != 0)
 			return PO_ENOMEM;
 		if (placeholder_is_literal(name, len)) {
-			rc = buf_put(out, name, len);
+			if (buf_put(out, name, len) != 0)
+				return PO_ENOMEM;
 			continue;
 		}
-		if ((rc = placeholder_init(&p, r, name, len)) == 0)
-			rc = put_text(b, r, p.field, is_prompt, out);
-		placeholder_done(&p);
+
+		SCOPED(placeholder_done) struct placeholder p = {};
+		int rc;
+
+		if ((rc = placeholder_init(&p, r, name, len)) != 0)
+			return rc;
+		if ((rc = put_text(b, r, p.field, is_prompt, out)) != 0)
+			return rc;
 	}
-	return rc != 0 ? rc : buf_puts(out, done);
+	return buf_puts(out, done);
 }
 
 int
@@ -318,25 +339,25 @@ static int
 fill_string(struct batch *b, struct row *r, const char *whole,
     const char *member, struct buf *out)
 {
-	struct placeholder	 p;
-	const char		*rest = whole;
-	struct buf		 text;
-	size_t			 len;
-	int			 rc;
+	const char *rest = whole;
+	size_t len;
+	int rc;
 
 	if (fill_next_name(&rest, &len) != NULL && *rest == '\0' &&
 	    len + 4 == strlen(whole) &&
 	    !placeholder_is_literal(whole + 2, len)) {
-		if ((rc = placeholder_init(&p, r, whole + 2, len)) == 0)
-			rc = put_cell(b, r, p.field, member, out);
-		placeholder_done(&p);
-		return rc;
+		SCOPED(placeholder_done) struct placeholder p = {};
+
+		if ((rc = placeholder_init(&p, r, whole + 2, len)) != 0)
+			return rc;
+		return put_cell(b, r, p.field, member, out);
 	}
-	buf_init(&text, INPUT_BYTES_MAX);
-	if ((rc = fill_text(b, r, whole, false, &text)) == 0)
-		rc = put_string(out, buf_text(&text));
-	buf_done(&text);
-	return rc;
+
+	SCOPED_BUF struct buf text = { .max = INPUT_BYTES_MAX };
+
+	if ((rc = fill_text(b, r, whole, false, &text)) != 0)
+		return rc;
+	return put_string(out, buf_text(&text));
 }
 
 int
@@ -347,41 +368,46 @@ fill_prefix(struct buf *out, const char *name)
 		return PO_ENOMEM;
 	if (name == NULL)
 		return 0;
-	return put_string(out, name) != 0 ? PO_ENOMEM : buf_putc(out, ':');
+	if (put_string(out, name) != 0)
+		return PO_ENOMEM;
+	return buf_putc(out, ':');
 }
 
 static int
 fill_value(struct batch *b, struct row *r, struct jtext v,
     const char *member, struct buf *out)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
-	char			*text = NULL;
-	int			 rc;
+	struct jtext_iter it;
+	struct jtext key, value;
 
 	if (jtext_type(v) == JTEXT_STRING) {
-		if ((rc = jtext_dup_text(v, &text)) == 0)
-			rc = fill_string(b, r, text, member, out);
-		mem_free(text);
-		return rc;
+		SCOPED_TEXT char *text = json_text_dup(v);
+
+		return fill_string(b, r, text, member, out);
 	}
 	if (jtext_type(v) != JTEXT_OBJECT && jtext_type(v) != JTEXT_ARRAY)
 		return buf_put(out, v.at, v.len);
-	rc = buf_putc(out, v.at[0]);
+	if (buf_putc(out, v.at[0]) != 0)
+		return PO_ENOMEM;
 	jtext_iter_init(&it, v);
-	while (rc >= 0 && jtext_iter_next(&it, &key, &value)) {
-		const size_t	 before = buf_left(out);
+	while (jtext_iter_next(&it, &key, &value)) {
+		const size_t before = buf_left(out);
+		SCOPED_TEXT char *name = NULL;
 
-		text = NULL;
-		rc = it.is_object ? jtext_dup_text(key, &text) : 0;
-		if (rc == 0 && (rc = fill_prefix(out, text)) == 0)
-			rc = fill_value(b, r, value, text != NULL ? text :
-			    member, out);
+		if (it.is_object)
+			name = json_text_dup(key);
+		if (fill_prefix(out, name) != 0)
+			return PO_ENOMEM;
+
+		const int rc = fill_value(b, r, value, text_or(name, member),
+		    out);
+
+		if (rc < 0)
+			return rc;
 		if (rc == FILL_OMITTED)
 			buf_truncate(out, before);
-		mem_free(text);
 	}
-	return rc < 0 ? rc : buf_putc(out, v.at[v.len - 1]);
+	return buf_putc(out, v.at[v.len - 1]);
 }
 
 int
@@ -395,7 +421,7 @@ static int
 put_column(struct batch *b, struct row *r, const struct field *f,
     struct buf *out)
 {
-	char	 member[256];
+	char member[256];
 
 	if (strlcpy(member, f->name, sizeof(member)) >= sizeof(member))
 		return refuse(r, f, "the column's name is too long");
@@ -406,8 +432,9 @@ put_column(struct batch *b, struct row *r, const struct field *f,
 	    strchr(member, ' ') != NULL))
 		for (char *p = member; *p != '\0'; p++)
 			*p = (char)fold(*p);
-	return fill_prefix(out, member) != 0 ? PO_ENOMEM :
-	    put_cell(b, r, f, member, out);
+	if (fill_prefix(out, member) != 0)
+		return PO_ENOMEM;
+	return put_cell(b, r, f, member, out);
 }
 
 static int
@@ -430,25 +457,28 @@ fill_from_template(struct batch *b, struct row *r, struct buf *out)
 int
 fill_row(struct batch *b, struct row *r, struct buf *out)
 {
-	int	 rc;
-
 	(void)strlcpy(r->error, "the input exceeds 16 MB", sizeof(r->error));
 	if (buf_left(&b->request.template) > 0)
 		return fill_from_template(b, r, out);
-	rc = buf_putc(out, '{');
-	for (size_t i = 0; rc >= 0 && i < r->count; i++) {
-		const struct field	*f = &r->fields[i];
-		const size_t		 before = buf_left(out);
+	if (buf_putc(out, '{') != 0)
+		return PO_ENOMEM;
+	for (const struct field *f = r->fields; f < r->fields + r->count; f++) {
+		if (f == r->name ||
+		    fill_is_listed(b->sheet.ignored_columns, f->name))
+			continue;
 
-		if (f != r->name &&
-		    !fill_is_listed(b->sheet.ignored_columns, f->name) &&
-		    (rc = put_column(b, r, f, out)) == FILL_OMITTED)
+		const size_t before = buf_left(out);
+		const int rc = put_column(b, r, f, out);
+
+		if (rc < 0)
+			return rc;
+		if (rc == FILL_OMITTED)
 			buf_truncate(out, before);
 	}
-	if (rc >= 0 && buf_left(out) == 1) {
+	if (buf_left(out) == 1) {
 		(void)strlcpy(r->error, "the row has no input",
 		    sizeof(r->error));
 		return PO_EINVAL;
 	}
-	return rc < 0 ? rc : buf_putc(out, '}');
+	return buf_putc(out, '}');
 }

@@ -2,11 +2,16 @@
  * placeholder.c - what {{NAME}} stands for: a column, a value within a column's
  * JSON, or, in a second pair of double braces, itself.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/batch/batch.h"
+#include "frontend/lib/command/json_text.h"
 
 enum { SHOWN_MAX = 80 };
 
@@ -32,8 +37,8 @@ find_column(const struct row *r, const char *name, size_t len, size_t *ret_len)
 bool
 placeholder_check(struct row *r, const char *what, const char *name, size_t len)
 {
-	const int	 shown = len < SHOWN_MAX ? (int)len : SHOWN_MAX;
-	size_t		 used;
+	const int shown = (int)MIN(len, SHOWN_MAX);
+	size_t used;
 
 	if (placeholder_is_literal(name, len) ||
 	    find_column(r, name, len, &used) != NULL)
@@ -48,30 +53,38 @@ placeholder_check(struct row *r, const char *what, const char *name, size_t len)
 static int
 follow_path(struct placeholder *p, const char *path)
 {
-	const struct field	*whole = p->nested.whole;
-	struct jtext		 v = whole->json;
-	char			*copy = mem_strdup(path), *rest = copy, *step;
-	int			 rc = copy != NULL ? 0 : PO_ENOMEM;
+	const struct field *whole = p->nested.whole;
+	struct jtext v = whole->json;
+	SCOPED_TEXT char *copy = mem_strdup(path);
 
-	if (rc == 0 && v.at == NULL && (rc = jtext_clean(whole->text,
-	    strlen(whole->text), &p->json)) == 0)
+	if (v.at == NULL) {
+		const int rc = jtext_clean(whole->text, strlen(whole->text),
+		    &p->json);
+
+		if (rc != 0)
+			return rc;
 		v = jtext_of(&p->json);
-	while (rc == 0 && (step = strsep(&rest, ".[]")) != NULL)
-		if (*(step = decode_trim(step)) != '\0' &&
-		    (v = jtext_child(v, step)).at == NULL)
-			rc = PO_EINVAL;
-	mem_free(copy);
+	}
+	for (char *rest = copy; rest != NULL;) {
+		const char *step = decode_trim(strsep(&rest, ".[]"));
+
+		if (*step != '\0' && (v = jtext_child(v, step)).at == NULL)
+			return PO_EINVAL;
+	}
 	p->nested.json = v;
-	return rc != 0 ? rc : jtext_dup_text(jtext_type(v) != JTEXT_NULL ? v :
-	    (struct jtext){ "\"\"", 2 }, &p->nested.text);
+	if (jtext_type(v) == JTEXT_NULL)
+		p->nested.text = mem_strdup("");
+	else
+		p->nested.text = json_text_dup(v);
+	return 0;
 }
 
 int
 placeholder_init(struct placeholder *p, struct row *r, const char *name,
     size_t len)
 {
-	size_t	 used;
-	int	 rc;
+	size_t used;
+	int rc;
 
 	*p = (struct placeholder){ .field = find_column(r, name, len, &used) };
 	buf_init(&p->json, INPUT_BYTES_MAX);
@@ -83,13 +96,12 @@ placeholder_init(struct placeholder *p, struct row *r, const char *name,
 		return 0;
 	p->nested.whole = p->field;
 	p->field = &p->nested;
-	if ((p->nested.name = mem_strndup(name, len)) == NULL)
-		return PO_ENOMEM;
+	p->nested.name = mem_strndup(name, len);
 	if ((rc = follow_path(p, p->nested.name + used)) != 0)
 		(void)snprintf(r->error, sizeof(r->error), "there is no "
 		    "{{%.80s}}: the column \"%.80s\" is %.200s", p->nested.name,
-		    p->nested.whole->name, p->nested.whole->text[0] != '\0' ?
-		    p->nested.whole->text : "empty");
+		    p->nested.whole->name,
+		    text_filled_or(p->nested.whole->text, "empty"));
 	return rc;
 }
 

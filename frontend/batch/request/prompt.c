@@ -2,17 +2,22 @@
  * prompt.c - builds a row's request from --prompt, as the provider file's
  * prompt { } says.
  */
+#include <sys/param.h>
+
 #include <fnmatch.h>
 #include <string.h>
 
 #include "frontend/batch/batch.h"
 #include "conf/conf.h"
+#include "common/choice.h"
 #include "common/decode.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "frontend/lib/command/json_text.h"
 #include "provider/chat.h"
+#include "common/scope.h"
 #include "common/text.h"
 
 /* A placeholder and its JSON; "" leaves the member out.  NULL ends a list. */
@@ -51,22 +56,21 @@ tidy(char *text)
 int
 prompt_read(struct batch *b, const char *option, const char *word, char **ret)
 {
-	char	*text = NULL;
-	size_t	 len = strlen(word);
-	int	 rc;
+	size_t len = strlen(word);
+	int rc;
 
-	if (word[0] == '@')
-		rc = fd_read_file(word + 1, INPUT_BYTES_MAX, &text, &len);
-	else
-		rc = (text = mem_strdup(word)) != NULL ? 0 : PO_ENOMEM;
-	*ret = text;
-	if (rc != 0)
+	*ret = NULL;
+	if (word[0] != '@')
+		*ret = mem_strdup(word);
+	else if ((rc = fd_read_file(word + 1, INPUT_BYTES_MAX, ret, &len)) != 0)
 		return cli_usage(b->cli, "%s %s: %s", option, word,
 		    po_strerrno(rc));
 	if ((rc = encoding_decode(b, option, ret, &len)) != 0)
 		return rc;
 	tidy(*ret);
-	return **ret != '\0' ? 0 : cli_usage(b->cli, "%s is empty", option);
+	if (**ret == '\0')
+		return cli_usage(b->cli, "%s is empty", option);
+	return 0;
 }
 
 /* The rules in "prompt" build a row's key, and "request" corrects them. */
@@ -122,14 +126,23 @@ adapt_schema(struct batch *b)
 		buf_reset(&p->adapted);
 }
 
+/* The first given option that the provider file has no rule for, or NULL. */
+static const char *
+find_unsupported(const struct batch *b)
+{
+	if (rule(b, "body").at == NULL)
+		return "--prompt";
+	if (b->prompt.system != NULL && rule(b, "system").at == NULL)
+		return "--system";
+	if (buf_left(&b->prompt.schema) > 0 && rule(b, "schema").at == NULL)
+		return "--fields or --schema";
+	return NULL;
+}
+
 static int
 check_rules(const struct batch *b)
 {
-	const struct prompt	*p = &b->prompt;
-	const char		*option = rule(b, "body").at == NULL ?
-	    "--prompt" : p->system != NULL && rule(b, "system").at == NULL ?
-	    "--system" : buf_left(&p->schema) > 0 &&
-	    rule(b, "schema").at == NULL ? "--fields or --schema" : NULL;
+	const char *option = find_unsupported(b);
 
 	if (option == NULL)
 		return 0;
@@ -142,28 +155,30 @@ check_rules(const struct batch *b)
 int
 prompt_load_rules(struct batch *b)
 {
-	const struct conf	*conf = b->cli->conf;
-	const struct conf_provider *own = NULL;
-	PGresult		*res;
-	const char		*rules, *provider;
-	int			 rc = 0;
-
 	if (b->kind == NULL)
 		return 0;
-	if ((res = db_query(b->cli, "SELECT provider, k.model, c.rules FROM "
-	    "payonce.kind k LEFT JOIN payonce.provider_chat c USING (provider) "
-	    "WHERE k.kind = $1", 1, &b->kind)) == NULL)
+
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT provider, "
+	    "k.model, c.rules FROM payonce.kind k LEFT JOIN "
+	    "payonce.provider_chat c USING (provider) WHERE k.kind = $1", 1,
+	    &b->kind);
+
+	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	if (PQntuples(res) == 0) {
-		PQclear(res);
 		if (b->prompt.text == NULL)
 			return 0;
 		cli_fail(b->cli, "`payonce status` lists the kinds", "no host "
 		    "has ever served the kind %s", b->kind);
 		return EXIT_CODE_FAILED;
 	}
-	provider = db_text(res, 0, "provider");
-	rules = db_text(res, 0, "rules");
+
+	const char *provider = db_text(res, 0, "provider");
+	const char *rules = db_text(res, 0, "rules");
+	const struct conf *conf = b->cli->conf;
+	const struct conf_provider *own = NULL;
+	int rc = 0;
+
 	/* A private instance may publish those of another batch's settings. */
 	if (b->real != NULL && conf != NULL && provider != NULL)
 		own = conf_find_provider(conf, provider);
@@ -172,43 +187,51 @@ prompt_load_rules(struct batch *b)
 		    &b->request.rules);
 	else if (rules != NULL)
 		rc = jtext_clean(rules, strlen(rules), &b->request.rules);
-	if (db_text(res, 0, "model") != NULL &&
-	    (b->prompt.model = mem_strdup(db_text(res, 0, "model"))) == NULL)
-		rc = PO_ENOMEM;
-	PQclear(res);
-	if (rc != 0) {
-		cli_fail(b->cli, NULL, "out of memory");
-		return EXIT_CODE_FAILED;
-	}
+	if (rc != 0)
+		return batch_fail_memory(b);
+	if (db_text(res, 0, "model") != NULL)
+		b->prompt.model = mem_strdup(db_text(res, 0, "model"));
 	adapt_schema(b);
-	return b->prompt.text != NULL ? check_rules(b) : 0;
+	if (b->prompt.text == NULL)
+		return 0;
+	return check_rules(b);
 }
 
 static int
 expand(struct jtext v, const struct binding *bindings, struct buf *out)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
-	int			 rc;
+	struct jtext_iter it;
+	struct jtext key, value;
 
-	for (const struct binding *p = bindings; p->name != NULL; p++)
-		if (jtext_is(v, p->name))
-			return p->json[0] == '\0' ? FILL_OMITTED :
-			    buf_puts(out, p->json);
+	for (const struct binding *p = bindings; p->name != NULL; p++) {
+		if (!jtext_is(v, p->name))
+			continue;
+		if (p->json[0] == '\0')
+			return FILL_OMITTED;
+		return buf_puts(out, p->json);
+	}
 	if (jtext_type(v) != JTEXT_OBJECT && jtext_type(v) != JTEXT_ARRAY)
 		return buf_put(out, v.at, v.len);
-	rc = buf_putc(out, v.at[0]);
+	if (buf_putc(out, v.at[0]) != 0)
+		return PO_ENOMEM;
 	jtext_iter_init(&it, v);
-	while (rc >= 0 && jtext_iter_next(&it, &key, &value)) {
-		const size_t	 before = buf_left(out);
+	while (jtext_iter_next(&it, &key, &value)) {
+		const size_t before = buf_left(out);
 
-		if ((rc = fill_prefix(out, NULL)) == 0 && it.is_object)
-			rc = buf_printf(out, "%.*s:", (int)key.len, key.at);
-		if (rc == 0 &&
-		    (rc = expand(value, bindings, out)) == FILL_OMITTED)
+		if (fill_prefix(out, NULL) != 0)
+			return PO_ENOMEM;
+		if (it.is_object &&
+		    buf_printf(out, "%.*s:", (int)key.len, key.at) != 0)
+			return PO_ENOMEM;
+
+		const int rc = expand(value, bindings, out);
+
+		if (rc < 0)
+			return rc;
+		if (rc == FILL_OMITTED)
 			buf_truncate(out, before);
 	}
-	return rc < 0 ? rc : buf_putc(out, v.at[v.len - 1]);
+	return buf_putc(out, v.at[v.len - 1]);
 }
 
 /* PO_ENOENT: the provider file does not have this key. */
@@ -216,25 +239,25 @@ static int
 put_template(struct jtext template, const struct binding *bindings,
     struct buf *out)
 {
-	char	*text = NULL;
-	int	 rc = template.at == NULL ? PO_ENOENT :
-		    jtext_dup_text(template, &text);
+	if (template.at == NULL)
+		return PO_ENOENT;
 
-	if (rc == 0)
-		rc = expand((struct jtext){ text, strlen(text) }, bindings,
-		    out);
-	mem_free(text);
-	return rc < 0 ? rc : 0;
+	SCOPED_TEXT char *text = json_text_dup(template);
+	const int rc = expand((struct jtext){ text, strlen(text) }, bindings,
+	    out);
+
+	return MIN(rc, 0);
 }
 
 static int
 put_rule(const struct draft *q, const char *key,
     const struct binding *bindings, struct buf *out)
 {
-	const struct jtext	 sent = request_rule(q->batch, key);
+	const struct jtext sent = request_rule(q->batch, key);
 
-	return put_template(q->is_sent && sent.at != NULL ? sent :
-	    rule(q->batch, key), bindings, out);
+	if (q->is_sent && sent.at != NULL)
+		return put_template(sent, bindings, out);
+	return put_template(rule(q->batch, key), bindings, out);
 }
 
 /* At an API for media, each model has its own member for a picture. */
@@ -244,8 +267,9 @@ other_way_to_attach(const struct batch *b)
 	if (jtext_starts(jtext_child(jtext_of(&b->request.rules), "url"),
 	    "/images/generations"))
 		return "; to edit a picture, use the provider openai_edit";
-	return rule(b, "image").at != NULL || prompt_expects_answers(b) ? "" :
-	    "; name the model's member, as in --set 'image_url={{COLUMN}}'";
+	if (rule(b, "image").at != NULL || prompt_expects_answers(b))
+		return "";
+	return "; name the model's member, as in --set 'image_url={{COLUMN}}'";
 }
 
 /* Whether --set passes the cells that the prompt cannot attach. */
@@ -264,7 +288,7 @@ rule_for_type(const char *type)
 {
 	if (strncmp(type, "image/", 6) == 0)
 		return "image";
-	return strcmp(type, "application/pdf") == 0 ? "document" : "";
+	return text_if(strcmp(type, "application/pdf") == 0, "document");
 }
 
 const char *
@@ -284,17 +308,16 @@ prompt_cannot_attach(const struct batch *b, const char *type)
 static int
 put_attachment(struct draft *q, const struct field *f, struct buf *out)
 {
-	struct batch	*b = q->batch;
-	struct row	*r = q->row;
-	const char	*path = f->text + (f->text[0] == '@');
-	const bool	 is_link = strstr(path, "://") != NULL;
-	const char	*type = is_link ? "image/" :
-			    attach_type(&b->request.attachments, path);
-	char		 title[32] = "\"document\"";
-	char		 types[2][160], *file = NULL, *base64 = NULL;
-	struct buf	 name;
-	int		 rc = PO_ENOMEM;
+	struct batch *b = q->batch;
+	struct row *r = q->row;
+	const char *path = f->text + (f->text[0] == '@');
+	const bool is_link = strstr(path, "://") != NULL;
+	const char *type = "image/";
+	char title[32] = "\"document\"", types[2][160];
+	SCOPED_BUF struct buf name = { .max = INPUT_BYTES_MAX };
 
+	if (!is_link)
+		type = attach_type(&b->request.attachments, path);
 	if (type == NULL) {
 		(void)strlcpy(r->error, b->request.attachments.error,
 		    sizeof(r->error));
@@ -305,25 +328,26 @@ put_attachment(struct draft *q, const struct field *f, struct buf *out)
 	if (strcmp(type, "application/pdf") == 0 && ++q->documents > 1)
 		(void)snprintf(title, sizeof(title), "\"document %d\"",
 		    q->documents);
-	buf_init(&name, INPUT_BYTES_MAX);
-	if (text_put_json(&name, path, strlen(path)) == 0 &&
-	    (file = mem_printf("{\"$file\":%s,\"as\":\"file\"}",
-	    buf_text(&name))) != NULL &&
-	    (base64 = mem_printf("{\"$file\":%s,\"as\":\"base64\"}",
-	    buf_text(&name))) != NULL && fill_prefix(out, NULL) == 0)
-		rc = put_rule(q, is_link ? "link" : rule_for_type(type),
-		    (const struct binding[]){ { "{url}", buf_text(&name) },
-		    { "{file}", file }, { "{base64}", base64 },
-		    { "{type}", types[0] }, { "{subtype}", types[1] },
-		    { "{name}", title }, { NULL, NULL } }, out);
+	if (text_put_json(&name, path, strlen(path)) != 0 ||
+	    fill_prefix(out, NULL) != 0)
+		return PO_ENOMEM;
+
+	SCOPED_TEXT char *file =
+	    mem_printf("{\"$file\":%s,\"as\":\"file\"}", buf_text(&name));
+	SCOPED_TEXT char *base64 =
+	    mem_printf("{\"$file\":%s,\"as\":\"base64\"}", buf_text(&name));
+	const char *key = is_link ? "link" : rule_for_type(type);
+	const int rc = put_rule(q, key, (const struct binding[]){
+	    { "{url}", buf_text(&name) }, { "{file}", file },
+	    { "{base64}", base64 }, { "{type}", types[0] },
+	    { "{subtype}", types[1] }, { "{name}", title }, { NULL, NULL } },
+	    out);
+
 	if (rc == PO_ENOENT)
 		(void)snprintf(r->error, sizeof(r->error), "%.80s \"%.200s\": "
 		    "--prompt cannot attach %s for the kind %s%s", f->name,
 		    path, is_link ? "a URL" : type, b->kind,
 		    other_way_to_attach(b));
-	mem_free(file);
-	mem_free(base64);
-	buf_done(&name);
 	return rc;
 }
 
@@ -346,23 +370,27 @@ uses(struct jtext template, const char *placeholder)
 static int
 put_system(struct draft *q)
 {
-	const struct prompt	*p = &q->batch->prompt;
-	struct buf		*pieces = q->pieces, *plain = &pieces[PLAIN];
-	int			 rc = 0;
+	const struct prompt *p = &q->batch->prompt;
+	struct buf *pieces = q->pieces, *plain = &pieces[PLAIN];
+	int rc;
 
-	if (p->system != NULL)
-		rc = fill_prompt(q->batch, q->row, p->system, plain);
-	if (rc == 0 && buf_left(&p->closed) > 0 && !uses(q->mode, "{schema}"))
-		rc = buf_printf(plain, "%sAnswer with JSON that matches this "
-		    "schema: %s", buf_left(plain) > 0 ? "\n\n" : "",
+	if (p->system != NULL &&
+	    (rc = fill_prompt(q->batch, q->row, p->system, plain)) != 0)
+		return rc;
+	if (buf_left(&p->closed) > 0 && !uses(q->mode, "{schema}"))
+		buf_printf(plain, "%sAnswer with JSON that matches this "
+		    "schema: %s", text_if(buf_left(plain) > 0, "\n\n"),
 		    buf_text(&p->closed));
-	if (rc == 0 && buf_left(plain) > 0 &&
-	    (rc = quote(pieces, &pieces[TEXT])) == 0)
-		rc = put_rule(q, "system", (const struct binding[]){
-		    { "{text}", buf_text(&pieces[TEXT]) }, { NULL, NULL } },
-		    &pieces[SYSTEM]);
+	if (buf_status(plain) != 0)
+		return PO_ENOMEM;
+	if (buf_left(plain) == 0)
+		return 0;
+	if ((rc = quote(pieces, &pieces[TEXT])) != 0)
+		return rc;
 	buf_reset(plain);
-	return rc;
+	return put_rule(q, "system", (const struct binding[]){
+	    { "{text}", buf_text(&pieces[TEXT]) }, { NULL, NULL } },
+	    &pieces[SYSTEM]);
 }
 
 /* Whether the prompt has no placeholder, other than an appended note. */
@@ -377,69 +405,83 @@ is_constant(const char *text)
 	    fill_next_name(&rest, &len) != NULL && *rest == '\0');
 }
 
+/* Fills the pieces PLAIN and TEXT, and begins PARTS with that text. */
+static int
+put_text_part(struct draft *q)
+{
+	struct batch *b = q->batch;
+	struct buf *pieces = q->pieces;
+	int rc;
+
+	buf_putc(&pieces[PARTS], '[');
+	if ((rc = fill_prompt(b, q->row, b->prompt.text, &pieces[PLAIN])) != 0)
+		return rc;
+	if ((rc = quote(pieces, &pieces[TEXT])) != 0)
+		return rc;
+	if (buf_left(&pieces[PLAIN]) == 0 || rule(b, "text").at == NULL)
+		return 0;
+	return put_rule(q, "text", (const struct binding[]){
+	    { "{text}", buf_text(&pieces[TEXT]) }, { NULL, NULL } },
+	    &pieces[PARTS]);
+}
+
 /* Returns the number of attachments, or a negative code. */
 static int
 put_parts(struct draft *q)
 {
-	struct batch	*b = q->batch;
-	struct row	*r = q->row;
-	struct buf	*pieces = q->pieces, *parts = &pieces[PARTS];
-	int		 rc = buf_putc(parts, '['), files = 0;
-	bool		 has_cell = leaves_files(b) &&
-			    is_constant(b->prompt.text);
+	struct batch *b = q->batch;
+	struct row *r = q->row;
+	struct buf *parts = &q->pieces[PARTS];
+	bool has_cell = leaves_files(b) && is_constant(b->prompt.text);
+	int rc = put_text_part(q), files = 0;
 
-	if (rc == 0 && (rc = fill_prompt(b, r, b->prompt.text,
-	    &pieces[PLAIN])) == 0)
-		rc = quote(pieces, &pieces[TEXT]);
-	if (rc == 0 && buf_left(&pieces[PLAIN]) > 0 &&
-	    rule(b, "text").at != NULL)
-		rc = put_rule(q, "text", (const struct binding[]){
-		    { "{text}", buf_text(&pieces[TEXT]) }, { NULL, NULL } },
-		    parts);
+	/* The advice after an error needs these marks too. */
 	if (!leaves_files(b))
 		fill_mark_attachments(b, r);
-	for (size_t i = 0; rc == 0 && i < r->count; i++) {
-		const struct field	*f = &r->fields[i];
-
+	if (rc != 0)
+		return rc;
+	for (const struct field *f = r->fields; f < r->fields + r->count; f++) {
 		has_cell |= f->use != FIELD_UNUSED && f->text[0] != '\0';
-		if (f->use == FIELD_ATTACHED && ++files > 0)
-			rc = put_attachment(q, f, parts);
+		if (f->use != FIELD_ATTACHED)
+			continue;
+		files++;
+		if ((rc = put_attachment(q, f, parts)) != 0)
+			return rc;
 	}
-	if (rc == 0 && (!has_cell ||
-	    (files == 0 && buf_left(&pieces[PLAIN]) == 0))) {
+	if (!has_cell || (files == 0 && buf_left(&q->pieces[PLAIN]) == 0)) {
 		(void)strlcpy(r->error, strstr(b->prompt.text, "{{") != NULL ?
 		    "every cell that the prompt uses is empty" : "the prompt "
 		    "has no {{column}}, and the row no attachment",
 		    sizeof(r->error));
-		rc = PO_EINVAL;
+		return PO_EINVAL;
 	}
-	return rc != 0 || (rc = buf_putc(parts, ']')) != 0 ? rc : files;
+	if (buf_putc(parts, ']') != 0)
+		return PO_ENOMEM;
+	return files;
 }
 
 static bool
 takes_schema(const struct batch *b, struct jtext keyed)
 {
-	const struct jtext	 own = jtext_child(keyed, "model");
-	const struct jtext	 patterns = request_rule(b, "schema_models");
-	struct jtext_iter	 it;
-	struct jtext		 v;
-	const char		*model = b->model != NULL ? b->model :
-				    b->prompt.model;
-	char			*text = NULL, *pattern;
-	bool			 is_listed = false;
+	const struct jtext own = jtext_child(keyed, "model");
+	const struct jtext patterns = request_rule(b, "schema_models");
+	struct jtext_iter it;
+	struct jtext v;
+	const char *model = text_or(b->model, b->prompt.model);
+	SCOPED_TEXT char *text = NULL;
 
 	if (jtext_is_empty(patterns))
 		return true;
-	if (!jtext_is_empty(own) && jtext_dup_text(own, &text) == 0)
-		model = text;
+	if (!jtext_is_empty(own))
+		model = text = json_text_dup(own);
 	jtext_iter_init(&it, patterns);
-	while (model != NULL && !is_listed && jtext_iter_next(&it, NULL, &v) &&
-	    jtext_dup_text(v, &pattern) == 0) {
-		is_listed = fnmatch(pattern, model, 0) == 0;
-		mem_free(pattern);
+	while (model != NULL && jtext_iter_next(&it, NULL, &v)) {
+		SCOPED_TEXT char *pattern = json_text_dup(v);
+
+		if (fnmatch(pattern, model, 0) == 0)
+			return true;
 	}
-	mem_free(text);
-	return is_listed;
+	return false;
 }
 
 /* An API with a lax mode still takes an object that it cannot enforce. */
@@ -475,81 +517,96 @@ contradicts_settings(const struct batch *b, const char *body)
 static int
 find_model_body(const struct batch *b, struct buf *ret)
 {
-	const struct jtext	 entries = request_rule(b, "model_bodies");
-	const char		*model = b->model != NULL ? b->model :
-				    b->prompt.model;
-	struct jtext_iter	 it;
-	struct jtext		 v;
-	char			*pattern, *body;
-	int			 rc = 0;
+	const struct jtext entries = request_rule(b, "model_bodies");
+	const char *model = text_or(b->model, b->prompt.model);
+	struct jtext_iter it;
+	struct jtext v;
 
 	if (model == NULL || jtext_is_empty(entries))
 		return 0;
 	jtext_iter_init(&it, entries);
-	while (rc == 0 && buf_left(ret) == 0 &&
-	    jtext_iter_next(&it, NULL, &v) &&
-	    (rc = jtext_dup_text(v, &pattern)) == 0) {
-		body = pattern;
+	while (jtext_iter_next(&it, NULL, &v)) {
+		SCOPED_TEXT char *pattern = json_text_dup(v);
+		char *body = pattern;
+
 		(void)strsep(&body, " \t\n");
 		if (body == NULL)
-			rc = PO_EINVAL;
-		else if (fnmatch(pattern, model, FNM_EXTMATCH) == 0 &&
+			return PO_EINVAL;
+		if (fnmatch(pattern, model, FNM_EXTMATCH) == 0 &&
 		    !contradicts_settings(b, body))
-			rc = jtext_clean(body, strlen(body), ret);
-		mem_free(pattern);
+			return jtext_clean(body, strlen(body), ret);
 	}
-	return rc;
+	return 0;
 }
 
 static int
 put_body(struct draft *q, const struct binding *bindings, struct buf *out)
 {
-	struct buf	*body = &q->pieces[BODY];
-	const int	 rc = q->is_sent ? find_model_body(q->batch, body) : 0;
+	struct buf *body = &q->pieces[BODY];
+	int rc = 0;
 
+	if (q->is_sent)
+		rc = find_model_body(q->batch, body);
 	if (rc == PO_EINVAL)
 		(void)strlcpy(q->row->error, "each entry of the provider's "
 		    "prompt.model_bodies must be a pattern, a blank and JSON",
 		    sizeof(q->row->error));
 	if (rc != 0)
 		return rc;
-	return buf_left(body) > 0 ? expand(jtext_of(body), bindings, out) :
-	    put_rule(q, "body", bindings, out);
+	if (buf_left(body) > 0)
+		return expand(jtext_of(body), bindings, out);
+	return put_rule(q, "body", bindings, out);
+}
+
+static int
+put_schema(struct draft *q)
+{
+	if (buf_left(q->schema) == 0 || q->mode.at == NULL)
+		return 0;
+	return put_template(q->mode, (const struct binding[]){
+	    { "{schema}", buf_text(q->schema) },
+	    { "{strict}", bool_text(q->is_strict) },
+	    { NULL, NULL } }, &q->pieces[SCHEMA]);
+}
+
+static void
+draft_done(struct draft *q)
+{
+	for (int i = 0; i < PIECES; i++)
+		buf_done(&q->pieces[i]);
 }
 
 int
 prompt_fill(struct batch *b, struct row *r, const struct jtext *keyed,
     struct buf *out)
 {
-	struct draft	 q = { .batch = b, .row = r, .is_sent = keyed != NULL,
-			    .mode = rule(b, "schema"),
-			    .schema = &b->prompt.closed,
-			    .is_strict = b->prompt.is_strict };
-	struct buf	*pieces = q.pieces;
-	int		 rc, files = 0;
+	SCOPED(draft_done) struct draft q =
+	    { .batch = b, .row = r, .is_sent = keyed != NULL,
+	    .mode = rule(b, "schema"), .schema = &b->prompt.closed,
+	    .is_strict = b->prompt.is_strict };
+	struct buf *pieces = q.pieces;
+	int rc;
 
 	for (int i = 0; i < PIECES; i++)
 		buf_init(&pieces[i], INPUT_BYTES_MAX);
 	if (keyed != NULL)
 		choose_mode(&q, *keyed);
-	if ((rc = put_system(&q)) == 0 && (files = put_parts(&q)) < 0)
-		rc = files;
-	if (rc == 0 && buf_left(q.schema) > 0 && q.mode.at != NULL)
-		rc = put_template(q.mode, (const struct binding[]){
-		    { "{schema}", buf_text(q.schema) },
-		    { "{strict}", q.is_strict ? "true" : "false" },
-		    { NULL, NULL } }, &pieces[SCHEMA]);
-	if (rc == 0)
-		rc = put_body(&q, (const struct binding[]){
-		    { "{text}", buf_text(&pieces[TEXT]) },
-		    { "{parts}", buf_text(&pieces[PARTS]) },
-		    { "{content}", buf_text(&pieces[files ? PARTS : TEXT]) },
-		    { "{system}", buf_text(&pieces[SYSTEM]) },
-		    { "{schema}", buf_text(&pieces[SCHEMA]) },
-		    { NULL, NULL } }, out);
-	for (int i = 0; i < PIECES; i++)
-		buf_done(&pieces[i]);
-	return rc;
+	if ((rc = put_system(&q)) != 0)
+		return rc;
+
+	const int files = put_parts(&q);
+
+	if (files < 0)
+		return files;
+	if ((rc = put_schema(&q)) != 0)
+		return rc;
+	return put_body(&q, (const struct binding[]){
+	    { "{text}", buf_text(&pieces[TEXT]) },
+	    { "{parts}", buf_text(&pieces[PARTS]) },
+	    { "{content}", buf_text(&pieces[files ? PARTS : TEXT]) },
+	    { "{system}", buf_text(&pieces[SYSTEM]) },
+	    { "{schema}", buf_text(&pieces[SCHEMA]) },
+	    { NULL, NULL } }, out);
 }
 
 void

@@ -4,18 +4,18 @@
 #include <string.h>
 
 #include "common/err.h"
-#include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/scope.h"
 #include "common/text.h"
 #include "frontend/batch/batch.h"
+#include "frontend/lib/command/json_text.h"
 
 /* "a.b=1" becomes {"a":{"b":1}}.  A value that is not JSON is a string. */
 static int
 put_setting(struct buf *out, const char *name, const char *value)
 {
-	const size_t	 len = strcspn(name, ".="), before = buf_left(out);
-	int		 rc;
+	const size_t len = strcspn(name, ".="), before = buf_left(out);
+	int rc;
 
 	if (name == value) {
 		if ((rc = jtext_clean(value, strlen(value), out)) != PO_EINVAL)
@@ -27,11 +27,13 @@ put_setting(struct buf *out, const char *name, const char *value)
 	}
 	if (len == 0)
 		return PO_EINVAL;
-	if (buf_putc(out, '{') != 0 || text_put_json(out, name, len) != 0 ||
-	    buf_putc(out, ':') != 0)
-		return PO_ENOMEM;
-	rc = put_setting(out, name + len + 1, value);
-	return rc != 0 ? rc : buf_putc(out, '}');
+	buf_putc(out, '{');
+	text_put_json(out, name, len);
+	buf_putc(out, ':');
+	if ((rc = put_setting(out, name + len + 1, value)) != 0)
+		return rc;
+	buf_putc(out, '}');
+	return buf_status(out);
 }
 
 int
@@ -81,24 +83,25 @@ static int
 put_members(struct jtext base, struct jtext over, bool is_added,
     struct buf *out)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, value, other;
-	char			*name;
-	int			 rc = 0;
+	struct jtext_iter it;
+	struct jtext key, value;
 
 	jtext_iter_init(&it, is_added ? over : base);
-	while (rc == 0 && jtext_iter_next(&it, &key, &value) &&
-	    (rc = jtext_dup_text(key, &name)) == 0) {
-		other = jtext_child(over, name);
-		if (jtext_type(other) != JTEXT_NULL &&
-		    !(is_added && jtext_child(base, name).at != NULL) &&
-		    (rc = fill_prefix(out, name)) == 0)
-			rc = is_added || other.at == NULL ?
-			    buf_put(out, value.at, value.len) :
-			    merge(value, other, out);
-		mem_free(name);
+	while (jtext_iter_next(&it, &key, &value)) {
+		SCOPED_TEXT char *name = json_text_dup(key);
+		const struct jtext other = jtext_child(over, name);
+
+		if (jtext_type(other) == JTEXT_NULL ||
+		    (is_added && jtext_child(base, name).at != NULL))
+			continue;
+		if (fill_prefix(out, name) != 0)
+			return PO_ENOMEM;
+		if (is_added || other.at == NULL)
+			buf_put(out, value.at, value.len);
+		else if (merge(value, other, out) != 0)
+			return PO_ENOMEM;
 	}
-	return rc;
+	return buf_status(out);
 }
 
 /* As a JSON merge patch: objects are merged, and null removes a member. */
@@ -108,38 +111,36 @@ merge(struct jtext base, struct jtext over, struct buf *out)
 	if (jtext_type(base) != JTEXT_OBJECT ||
 	    jtext_type(over) != JTEXT_OBJECT)
 		return buf_put(out, over.at, over.len);
-	return buf_putc(out, '{') != 0 ||
-	    put_members(base, over, false, out) != 0 ||
-	    put_members(base, over, true, out) != 0 ? PO_ENOMEM :
-	    buf_putc(out, '}');
+	if (buf_putc(out, '{') != 0 || put_members(base, over, false, out) != 0)
+		return PO_ENOMEM;
+	if (put_members(base, over, true, out) != 0)
+		return PO_ENOMEM;
+	return buf_putc(out, '}');
 }
 
 int
 settings_apply(struct batch *b, const struct buf *settings, struct row *r,
     struct buf *input)
 {
-	struct jtext_iter	 it;
-	struct jtext		 setting;
-	struct buf		 filled, merged, swap;
-	int			 rc = 0;
+	struct jtext_iter it;
+	struct jtext setting;
 
 	if (buf_left(settings) == 0)
 		return 0;
-	buf_init(&filled, INPUT_BYTES_MAX);
-	buf_init(&merged, INPUT_BYTES_MAX);
 	jtext_iter_init(&it, jtext_of(settings));
-	while (rc == 0 && jtext_iter_next(&it, NULL, &setting)) {
-		buf_reset(&filled);
-		buf_reset(&merged);
-		if ((rc = fill_template(b, r, setting, &filled)) == 0)
+	while (jtext_iter_next(&it, NULL, &setting)) {
+		SCOPED_BUF struct buf filled = { .max = INPUT_BYTES_MAX };
+		struct buf merged = { .max = INPUT_BYTES_MAX };
+		int rc = fill_template(b, r, setting, &filled);
+
+		if (rc == 0)
 			rc = merge(jtext_of(input), jtext_of(&filled), &merged);
-		swap = *input;
+		buf_done(input);
 		*input = merged;
-		merged = swap;
+		if (rc != 0)
+			return rc;
 	}
-	buf_done(&filled);
-	buf_done(&merged);
-	return rc;
+	return 0;
 }
 
 int
