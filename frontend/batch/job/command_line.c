@@ -14,8 +14,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "common/text.h"
 #include "frontend/batch/batch.h"
 #include "frontend/instance/instance.h"
@@ -34,26 +37,25 @@ static struct {
 char *
 command_line_format(void)
 {
-	char	 cwd[PATH_MAX], *line = NULL, *dir = NULL, *command = NULL;
-	size_t	 len = 0;
-	FILE	*to = open_memstream(&line, &len);
+	SCOPED_LINE char *line = NULL;
+	char cwd[PATH_MAX];
+	size_t len = 0;
+	FILE *to = open_memstream(&line, &len);
 
 	if (to == NULL)
 		return NULL;
 	again_print(to, &(struct again){ .is_for_storing = true });
-	if (fclose(to) == 0 && len > 0 && getcwd(cwd, sizeof(cwd)) != NULL &&
-	    (dir = words_quote(cwd)) != NULL) {
-		line[len - 1] = '\0';
-		command = mem_printf("cd %s && %s", dir,
-		    line + strspn(line, " "));
-	}
-	free(line);
-	mem_free(dir);
-	if (command == NULL ||
-	    text_valid_len(command, strlen(command)) == strlen(command))
-		return command;
-	mem_free(command);
-	return NULL;
+	if (fclose(to) != 0 || len == 0 || getcwd(cwd, sizeof(cwd)) == NULL)
+		return NULL;
+	line[len - 1] = '\0';
+
+	SCOPED_TEXT char *dir = words_quote(cwd);
+	SCOPED_TEXT char *command =
+	    mem_printf("cd %s && %s", dir, line + strspn(line, " "));
+
+	if (text_valid_len(command, strlen(command)) != strlen(command))
+		return NULL;
+	return scope_take(&command);
 }
 
 /* The file that an argument names, or NULL. */
@@ -62,11 +64,13 @@ path_of(const struct arg *a)
 {
 	if (a->role != ARG_OPTION)
 		return a->word;
-	if (a->value != NULL && a->value[0] == '@' &&
-	    a->opt.flags & (OPT_PATH | OPT_AT_FILE))
+	if (a->value == NULL)
+		return NULL;
+	if (a->value[0] == '@' && a->opt.flags & (OPT_PATH | OPT_AT_FILE))
 		return a->value + 1;
-	return a->value != NULL && a->value[0] != '{' &&
-	    a->opt.flags & OPT_PATH ? a->value : NULL;
+	if (a->value[0] != '{' && a->opt.flags & OPT_PATH)
+		return a->value;
+	return NULL;
 }
 
 /* Such an input is gone when the stored command is repeated. */
@@ -130,19 +134,21 @@ find_operand(size_t number)
 static const char *
 scan_command(const char *command, const struct opt *opts, size_t nopts)
 {
-	int	 n, at = 4;
-
 	kept.text = mem_strdup(command);
 	kept.words = mem_array(strlen(command) + 1, sizeof(char *));
-	if (kept.text == NULL || kept.words == NULL)
-		return NULL;
-	n = split_words(kept.text, kept.words);
+
+	const int n = split_words(kept.text, kept.words);
+	int at = 4;
+
 	while (at < n && strcmp(kept.words[at], "batch") != 0)
 		at++;
 	at++;
-	return at < n && opts_scan(n - at, kept.words + at, opts, nopts) &&
-	    find_operand(1) != NULL && find_operand(2) == NULL &&
-	    opts_find("out") != NULL ? kept.words[1] : NULL;
+	if (at >= n || !opts_scan(n - at, kept.words + at, opts, nopts))
+		return NULL;
+	if (find_operand(1) == NULL || find_operand(2) != NULL ||
+	    opts_find("out") == NULL)
+		return NULL;
+	return kept.words[1];
 }
 
 static void
@@ -157,21 +163,23 @@ set_value(struct arg *a, const char *option, const char *value)
 static const char *
 make_absolute(const char *base, const char *word, const char *path)
 {
-	char	*whole = path == NULL || strchr("/", path[0]) != NULL ||
-		    strcmp(path, "-") == 0 ? NULL : mem_printf("%.*s%s/%s",
-		    (int)(path - word), word, base, path);
-
-	return whole != NULL ? kept.paths[kept.npaths++] = whole : word;
+	if (path == NULL || strchr("/", path[0]) != NULL ||
+	    strcmp(path, "-") == 0)
+		return word;
+	kept.paths[kept.npaths] =
+	    mem_printf("%.*s%s/%s", (int)(path - word), word, base, path);
+	return kept.paths[kept.npaths++];
 }
 
 static void
 anchor(struct arg *a, const char *base)
 {
-	const char	*value = make_absolute(base, a->value, path_of(a));
+	const char *value = make_absolute(base, a->value, path_of(a));
 
-	if (value != a->value && (kept.paths[kept.npaths] =
-	    mem_printf("--%s", a->opt.name)) != NULL)
-		set_value(a, kept.paths[kept.npaths++], value);
+	if (value == a->value)
+		return;
+	kept.paths[kept.npaths] = mem_printf("--%s", a->opt.name);
+	set_value(a, kept.paths[kept.npaths++], value);
 }
 
 static bool
@@ -191,18 +199,16 @@ overrides(const struct arg *typed, const struct arg *old)
 }
 
 /* A --set keeps its place, since the order of members is part of a request. */
-static bool
+static void
 merge(struct arg *typed, size_t ntyped)
 {
-	size_t		 n = 0, end = 0;
-	struct arg	*all;
+	size_t n = 0, end = 0;
+	struct arg *all = mem_array(opts_line.count + ntyped, sizeof(*all));
 
-	if ((all = mem_array(opts_line.count + ntyped, sizeof(*all))) == NULL)
-		return false;
 	for (; end < opts_line.count && opts_line.args[end].role != ARG_DASHES;
 	    end++) {
-		const struct arg	*old = &opts_line.args[end];
-		size_t			 i = 0;
+		const struct arg *old = &opts_line.args[end];
+		size_t i = 0;
 
 		while (i < ntyped && !overrides(&typed[i], old))
 			i++;
@@ -222,7 +228,6 @@ merge(struct arg *typed, size_t ntyped)
 	mem_free(opts_line.args);
 	opts_line.args = all;
 	opts_line.count = n;
-	return true;
 }
 
 /*
@@ -232,18 +237,19 @@ merge(struct arg *typed, size_t ntyped)
 static void
 choose_directory(const char *dir, const char *former, char ret[PATH_MAX])
 {
-	const char	*file = find_operand(1)->word;
-	const char	*rest = former + strnlen(former, strlen(dir));
-	const size_t	 len = strlen(kept.folder);
-	char		 path[2 * PATH_MAX];
+	const char *file = find_operand(1)->word;
+	const char *rest = former + strnlen(former, strlen(dir));
+	const size_t len = strlen(kept.folder);
+	char path[2 * PATH_MAX];
 
 	if (strncmp(former, dir, strlen(dir)) == 0 && rest[0] == '/' &&
 	    len > strlen(rest) &&
 	    strcmp(kept.folder + len - strlen(rest), rest) == 0) {
 		(void)strlcpy(ret, kept.folder, len - strlen(rest) + 1);
 		(void)snprintf(path, sizeof(path), "%s/%s", ret, file);
-		if (file[0] != '/' ? access(path, F_OK) == 0 :
-		    access(dir, F_OK) != 0)
+		if (file[0] != '/' && access(path, F_OK) == 0)
+			return;
+		if (file[0] == '/' && access(dir, F_OK) != 0)
 			return;
 	}
 	(void)strlcpy(ret, dir, PATH_MAX);
@@ -278,37 +284,36 @@ print_command(char *command)
 {
 	(void)fputs("command ", stderr);
 	for (char end = ' '; end != '\0'; command += strlen(command) + 1) {
-		char	*shown, *stop = command + strcspn(command, "\n\t");
+		char *stop = command + strcspn(command, "\n\t");
 
 		end = *stop;
 		*stop = '\0';
-		shown = term_clean(command);
-		(void)fprintf(stderr, "%s%c", shown != NULL ? shown :
-		    "<out of memory>", end != '\0' ? end : '\n');
-		mem_free(shown);
+
+		SCOPED_TEXT char *shown = term_clean(command);
+
+		(void)fprintf(stderr, "%s%c", shown, end != '\0' ? end : '\n');
 	}
 }
 
 static int
 announce(const struct cli *cli, const char *out)
 {
-	const bool	 has_pipe = reads_pipe();
-	const char	*file = find_operand(1)->word;
-	char		*command = command_line_format();
-	const bool	 is_usable = !has_pipe && access(file, F_OK) == 0;
+	const bool has_pipe = reads_pipe();
+	const char *file = find_operand(1)->word;
+	SCOPED_TEXT char *command = command_line_format();
+	const bool is_usable = !has_pipe && access(file, F_OK) == 0;
 
 	if (is_usable && command != NULL)
 		print_command(command);
 	else if (has_pipe)
 		cli_fail(cli, NULL, "the command of %s reads from a pipe or "
 		    "standard input\n  Give it in full, with the same input:\n"
-		    "    %s", out, command != NULL ? command : "");
+		    "    %s", out, text_or_empty(command));
 	else if (!is_usable)
 		cli_fail(cli, NULL, "the rows of %s were in %s, which is gone\n"
 		    "  Give this command once, with the file's present place:\n"
-		    "    %s", out, file, command != NULL ? command : "");
+		    "    %s", out, file, text_or_empty(command));
 	again_shorten(opts_value("out"));
-	mem_free(command);
 	return is_usable ? 0 : EXIT_CODE_FAILED;
 }
 
@@ -328,45 +333,53 @@ static int
 adopt(const struct cli *cli, const PGresult *res, const char *out,
     const struct opt *opts, size_t nopts)
 {
-	static char	 chosen[PATH_MAX];
-	struct arg	*typed = opts_line.args;
-	const size_t	 ntyped = opts_line.count;
+	static char chosen[PATH_MAX];
+	struct arg *typed = opts_line.args;
+	const size_t ntyped = opts_line.count;
 	const struct arg *second = find_operand(1);
-	const char	*dir, *file = second != NULL ? second->word : NULL;
-	char		 cwd[PATH_MAX];
+	const char *file = second != NULL ? second->word : NULL;
+	char cwd[PATH_MAX];
 
 	opts_line.args = NULL;
 	kept.paths = mem_array(2 * ntyped + 3, sizeof(char *));
-	if ((dir = scan_command(db_text(res, 0, "command"), opts, nopts)))
+
+	const char *dir = scan_command(db_text(res, 0, "command"), opts, nopts);
+
+	if (dir != NULL) {
 		command_line_note(NULL, false);
-	if (dir == NULL || kept.paths == NULL || !merge(typed, ntyped) ||
-	    realpath(out, kept.folder) == NULL) {
-		cli_fail(cli, "give the full command", "the stored command of "
-		    "%s cannot be read", out);
-		mem_free(typed);
-		return EXIT_CODE_FAILED;
+		merge(typed, ntyped);
 	}
 	mem_free(typed);
+	if (dir == NULL || realpath(out, kept.folder) == NULL) {
+		cli_fail(cli, "give the full command", "the stored command of "
+		    "%s cannot be read", out);
+		return EXIT_CODE_FAILED;
+	}
 	choose_directory(dir, db_text(res, 0, "out_path"), chosen);
 	if (file != NULL && getcwd(cwd, sizeof(cwd)) != NULL &&
 	    strcmp(cwd, chosen) != 0)
 		file = make_absolute(cwd, file, file);
 	enter(chosen, out);
-	return file != NULL ? refuse_file(cli, out, file) : announce(cli, out);
+	if (file != NULL)
+		return refuse_file(cli, out, file);
+	return announce(cli, out);
 }
 
 /* The operand becomes --out, so that the usual proposal can follow. */
 static int
 refuse_unstored(const struct cli *cli, const char *out, bool is_replaced)
 {
-	cli_fail(cli, NULL, is_replaced ? "the command of %s is no longer "
-	    "stored: the folder was moved\n  or copied, and another one has "
-	    "continued its batch. Give the full command\n  with the same "
-	    "options as before, since another request buys every row again" :
-	    "no command is stored for %s: it ran at a service "
-	    "or with an earlier\n  release, or was purged. Give the full "
-	    "command with the same options as\n  before, since another request "
-	    "buys every row again", out);
+	if (is_replaced)
+		cli_fail(cli, NULL, "the command of %s is no longer stored: "
+		    "the folder was moved\n  or copied, and another one has "
+		    "continued its batch. Give the full command\n  with the "
+		    "same options as before, since another request buys every "
+		    "row again", out);
+	else
+		cli_fail(cli, NULL, "no command is stored for %s: it ran at a "
+		    "service or with an earlier\n  release, or was purged. "
+		    "Give the full command with the same options as\n  before, "
+		    "since another request buys every row again", out);
 	if (find_operand(0) != NULL) {
 		*find_operand(0) = (struct arg){ .role = ARG_OPTION,
 		    .word = "--out", .value = out, .is_split = true,
@@ -394,40 +407,51 @@ find_folder(void)
 	return opts_find("out") == NULL ? first->word : NULL;
 }
 
+/* For a place that no batch has marked.  It may still be a model's name. */
+static int
+check_unmarked(const struct cli *cli, const char *out)
+{
+	struct stat st;
+
+	if (find_operand(0) == NULL || find_operand(1) != NULL)
+		return 0;
+	if (stat(out, &st) != 0 || !S_ISDIR(st.st_mode))
+		return 0;
+	return cli_usage(cli, "%s is a directory, but no batch has its "
+	    "results there; a new batch needs MODEL, FILE and --out", out);
+}
+
 int
 command_line_recall(struct cli *cli, const struct opt *opts, size_t nopts)
 {
-	const char	*out = find_folder();
+	const char *out = find_folder();
+
+	if (out == NULL)
+		return 0;
+
+	SCOPED_TEXT char *key = directory_read_in(out, BATCH_MARKER, PATH_MAX);
+	SCOPED_ROWS PGresult *res = NULL;
 	const struct arg *second = find_operand(1);
-	char		*key = out == NULL ? NULL :
-			    directory_read_in(out, BATCH_MARKER, PATH_MAX);
-	PGresult	*res = NULL;
-	struct stat	 st;
-	int		 rc = 0;
 
 	if (key == NULL)
-		return out == NULL || find_operand(0) == NULL ||
-		    find_operand(1) != NULL ||
-		    stat(out, &st) != 0 || !S_ISDIR(st.st_mode) ? 0 :
-		    cli_usage(cli, "%s is a directory, but no batch has its "
-		    "results there; a new batch needs MODEL, FILE and --out",
-		    out);
+		return check_unmarked(cli, out);
 	if (second != NULL && (find_operand(2) != NULL ||
 	    (access(second->word, F_OK) != 0 &&
 	    strcmp(second->word, "-") != 0)))
-		rc = cli_usage(cli, "%s is a batch's folder, which takes only "
-		    "options, and not \"%s\"%s", out, second->word,
-		    opts_find("take|redo") != NULL ? "; separate rows with "
-		    "commas, as in --take A=2,B=2" : "");
-	else if (cli->conf_path == NULL && cli->conninfo == NULL)
-		rc = instance_query_batch(cli, opts_value("state"), key, out,
-		    "SELECT command, out_path, dedupe_key FROM payonce.job "
-		    "WHERE dedupe_key = $1 AND command IS NOT NULL", &res);
-	if (rc == 0)
-		rc = PQntuples(res) > 0 && folder_record_has_command(out, res) ?
-		    adopt(cli, res, out, opts, nopts) :
-		    refuse_unstored(cli, out, PQntuples(res) > 0);
-	PQclear(res);
-	mem_free(key);
-	return rc;
+		return cli_usage(cli, "%s is a batch's folder, which takes "
+		    "only options, and not \"%s\"%s", out, second->word,
+		    text_if(opts_find("take|redo") != NULL,
+		    "; separate rows with commas, as in --take A=2,B=2"));
+	if (cli->conf_path == NULL && cli->conninfo == NULL) {
+		const int rc = instance_query_batch(cli, opts_value("state"),
+		    key, out, "SELECT command, out_path, dedupe_key FROM "
+		    "payonce.job WHERE dedupe_key = $1 AND command IS NOT NULL",
+		    &res);
+
+		if (rc != 0)
+			return rc;
+	}
+	if (PQntuples(res) > 0 && folder_record_has_command(out, res))
+		return adopt(cli, res, out, opts, nopts);
+	return refuse_unstored(cli, out, PQntuples(res) > 0);
 }

@@ -8,7 +8,9 @@
 #include <string.h>
 
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/lib/advice/again.h"
+#include "frontend/lib/db/execute.h"
 #include "frontend/lib/report/progress.h"
 
 static const char	stopper_sql[] =
@@ -20,11 +22,7 @@ static const char	stopper_sql[] =
 static int
 execute(const struct batch *b, const char *sql, const char *param)
 {
-	PGresult	*res = db_query(b->cli, sql, 1, &param);
-	const int	 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
-
-	PQclear(res);
-	return rc;
+	return db_execute(b->cli, sql, 1, &param);
 }
 
 /* A vendor batch takes up to 1,000 rows at once, so it has no first ones. */
@@ -37,24 +35,26 @@ is_watched(const struct batch *b)
 int
 early_stop_begin(struct batch *b)
 {
-	return !is_watched(b) ? 0 :
-	    execute(b, "SELECT payonce.first_rows_begin($1)", b->job.id);
+	if (!is_watched(b))
+		return 0;
+	return execute(b, "SELECT payonce.first_rows_begin($1)", b->job.id);
 }
 
 int
 early_stop_check(struct batch *b, const struct progress *p)
 {
-	PGresult	*res;
-
 	if (!is_watched(b) || p->is_held ||
 	    (p->failed == 0 && strcmp(p->errors, "[]") == 0))
 		return 0;
-	if ((res = db_query(b->cli, "SELECT payonce.batch_stopper($1)", 1,
-	    (const char *[]){ b->job.id })) == NULL)
+
+	SCOPED_ROWS PGresult *res = db_query(b->cli,
+	    "SELECT payonce.batch_stopper($1)", 1,
+	    (const char *[]){ b->job.id });
+
+	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	(void)strlcpy(b->job.stopper, PQgetvalue(res, 0, 0),
 	    sizeof(b->job.stopper));
-	PQclear(res);
 	return 0;
 }
 
@@ -74,8 +74,9 @@ early_stop_trim(const struct batch *b, struct progress *p)
 static PGresult *
 read_stopper(const struct batch *b)
 {
-	return b->job.stopper[0] == '\0' ? NULL :
-	    db_query(b->cli, stopper_sql, 1,
+	if (b->job.stopper[0] == '\0')
+		return NULL;
+	return db_query(b->cli, stopper_sql, 1,
 	    (const char *[]){ b->job.stopper });
 }
 
@@ -83,34 +84,33 @@ read_stopper(const struct batch *b)
 void
 early_stop_explain(const struct batch *b, struct stops *s)
 {
-	PGresult	*res = read_stopper(b);
+	SCOPED_ROWS PGresult *res = read_stopper(b);
 
-	if (PQntuples(res) > 0 && !db_bool(res, 0, "is_free")) {
+	if (PQntuples(res) == 0)
+		return;
+	if (!db_bool(res, 0, "is_free")) {
 		(void)puts("The batch has stopped, because its first rows all "
 		    "failed alike.");
-	} else if (PQntuples(res) > 0) {
-		(void)puts("The batch has stopped, because its rows are "
-		    "refused:");
-		term_wrap(b->cli, stdout, "  ", "  ", db_text(res, 0, "error"));
-		stops_explain_cause(s, db_text(res, 0, "cause"));
-		(void)puts("  A refusal costs nothing, so the next start sends "
-		    "those rows again, after the others.");
-		s->steps &= ~(STEP(RETRY_CORRECTED) | STEP(RETRY));
-		s->steps |= STEP(REPEAT);
+		return;
 	}
-	PQclear(res);
+	(void)puts("The batch has stopped, because its rows are refused:");
+	term_wrap(b->cli, stdout, "  ", "  ", db_text(res, 0, "error"));
+	stops_explain_cause(s, db_text(res, 0, "cause"));
+	(void)puts("  A refusal costs nothing, so the next start sends those "
+	    "rows again, after the others.");
+	s->steps &= ~(STEP(RETRY_CORRECTED) | STEP(RETRY));
+	s->steps |= STEP(REPEAT);
 }
 
 void
 early_stop_put_json(const struct batch *b)
 {
-	PGresult	*res = read_stopper(b);
+	SCOPED_ROWS PGresult *res = read_stopper(b);
 
 	if (PQntuples(res) > 0) {
 		(void)fputs(",\"stopped_by\":", stdout);
 		json_put_text(db_text(res, 0, "error"));
 	}
-	PQclear(res);
 }
 
 /* The listings are written by now, so they still show each row's error. */

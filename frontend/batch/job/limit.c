@@ -3,15 +3,18 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/batch/job/prices.h"
 #include "frontend/batch/request/bounds.h"
 #include "frontend/instance/instance.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/lib/advice/limits.h"
+#include "frontend/lib/db/execute.h"
 #include "frontend/lib/report/progress.h"
 #include "provider/json.h"
 #include "sql/queries.h"
@@ -87,24 +90,27 @@ explain_bounds(const struct batch *b, const struct bounds *bounds,
 static void
 print_max_spend(const struct batch *b, enum bounds_class weakest, FILE *out)
 {
-	char	 money[64];
+	char money[64];
 
 	words_price(b->job.max_spend, "USD", money, sizeof(money));
 	if (money[0] == '\0')
 		return;
-	(void)fprintf(out, "%s %s over all starts of this batch (--max-spend)"
-	    "%s\n", weakest < BOUNDS_STATED ? "at most" : "budget ", money,
-	    weakest == BOUNDS_OPEN ? ",\n        plus one request that leaves "
-	    "its size open" : weakest == BOUNDS_UNKNOWN ? ",\n        unless a "
-	    "request costs more than it could reserve" : "");
+	(void)fprintf(out, "%s %s over all starts of this batch (--max-spend)",
+	    weakest < BOUNDS_STATED ? "at most" : "budget ", money);
+	if (weakest == BOUNDS_OPEN)
+		(void)fputs(",\n        plus one request that leaves its size "
+		    "open", out);
+	else if (weakest == BOUNDS_UNKNOWN)
+		(void)fputs(",\n        unless a request costs more than it "
+		    "could reserve", out);
+	(void)fputc('\n', out);
 }
 
 int
 limit_plan(struct batch *b, const struct quote *q, FILE *out)
 {
-	PGresult	*res;
-	struct bounds	 bounds;
-	char		 fees[LIMITS_TEXT_MAX];
+	struct bounds bounds;
+	char fees[LIMITS_TEXT_MAX];
 
 	if (q->tasks > 0 && b->job.id[0] != '\0' && limit_read_fees(b, fees)) {
 		b->job.has_named_fees = true;
@@ -112,14 +118,15 @@ limit_plan(struct batch *b, const struct quote *q, FILE *out)
 	}
 	if (b->job.max_spend[0] == '\0' && !b->job.drops_max_spend &&
 	    b->job.id[0] != '\0') {
-		if ((res = db_query(b->cli, "SELECT hard FROM payonce.budget "
-		    "WHERE name = payonce.batch_limit_name($1)", 1,
-		    (const char *[]){ b->job.id })) == NULL)
+		SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT hard FROM "
+		    "payonce.budget WHERE name = payonce.batch_limit_name($1)",
+		    1, (const char *[]){ b->job.id });
+
+		if (res == NULL)
 			return EXIT_CODE_FAILED;
 		if (PQntuples(res) > 0)
 			(void)strlcpy(b->job.max_spend, PQgetvalue(res, 0, 0),
 			    sizeof(b->job.max_spend));
-		PQclear(res);
 	}
 	if (bounds_read(b, q->tasks > 0 ? out : NULL, &bounds) != 0)
 		return EXIT_CODE_FAILED;
@@ -132,78 +139,70 @@ limit_plan(struct batch *b, const struct quote *q, FILE *out)
 int
 limit_set(struct batch *b)
 {
-	PGresult	*res;
-
 	if (b->job.max_spend[0] == '\0' && !b->job.drops_max_spend)
 		return 0;
-	if ((res = db_query(b->cli, "SELECT payonce.batch_limit($1, "
-	    "nullif($2, '')::numeric)", 2,
-	    (const char *[]){ b->job.id, b->job.max_spend })) == NULL)
-		return EXIT_CODE_FAILED;
-	PQclear(res);
-	return 0;
+	return db_execute(b->cli,
+	    "SELECT payonce.batch_limit($1, nullif($2, '')::numeric)", 2,
+	    (const char *[]){ b->job.id, b->job.max_spend });
 }
 
 bool
 limit_read_fees(const struct batch *b, char ret[LIMITS_TEXT_MAX])
 {
-	PGresult	*res = db_query(b->cli, "SELECT string_agg(DISTINCT "
-			    "fee, ', ') AS fees FROM payonce.missing_fee WHERE "
-			    "job_id = $1", 1, (const char *[]){ b->job.id });
-	const char	*fees = db_text(res, 0, "fees");
-	const bool	 has_fees = fees != NULL;
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT "
+	    "string_agg(DISTINCT fee, ', ') AS fees FROM payonce.missing_fee "
+	    "WHERE job_id = $1", 1, (const char *[]){ b->job.id });
+	const char *fees = db_text(res, 0, "fees");
 
-	if (has_fees)
-		limits_describe_fees(fees, "row", b->real != NULL, ret);
-	PQclear(res);
-	return has_fees;
+	if (fees == NULL)
+		return false;
+	limits_describe_fees(fees, "row", b->real != NULL, ret);
+	return true;
 }
 
 /* At a service, an operator may still raise any other budget. */
 bool
 limit_is_reached(struct batch *b, const struct progress *p)
 {
-	PGresult	*res = !p->awaits_budget ? NULL :
-			    db_query(b->cli, sql_batch_at_limit, 1,
-			    (const char *[]){ b->job.id });
-	const bool	 is_final = PQntuples(res) > 0;
+	b->job.is_at_limit = false;
+	if (!p->awaits_budget)
+		return false;
 
-	b->job.is_at_limit = is_final && db_bool(res, 0, "is_own");
-	PQclear(res);
-	return b->job.is_at_limit || (is_final && b->real != NULL);
+	SCOPED_ROWS PGresult *res = db_query(b->cli, sql_batch_at_limit, 1,
+	    (const char *[]){ b->job.id });
+
+	if (PQntuples(res) == 0)
+		return false;
+	b->job.is_at_limit = db_bool(res, 0, "is_own");
+	return b->job.is_at_limit || b->real != NULL;
 }
 
 /* A batch never changes the runs' settings, so only a run can raise these. */
 static void
 advise_shared(const struct batch *b)
 {
-	char	*path = mem_printf("%s/settings.conf", b->real->shared);
-	char	*file = path != NULL ? words_quote(path) : NULL;
-	char	*state = words_quote(b->real->shared);
+	SCOPED_TEXT char *path =
+	    mem_printf("%s/settings.conf", b->real->shared);
+	SCOPED_TEXT char *file = words_quote(path);
+	SCOPED_TEXT char *state = words_quote(b->real->shared);
 
-	if (file != NULL && state != NULL)
-		(void)printf("This batch shares that budget with your runs.  "
-		    "To raise it, edit %s, and then:\n    payonce run settings "
-		    "--real-money --state %s --settings %s -- true\n", file,
-		    state, file);
-	mem_free(state);
-	mem_free(file);
-	mem_free(path);
+	(void)printf("This batch shares that budget with your runs.  To raise "
+	    "it, edit %s, and then:\n    payonce run settings --real-money "
+	    "--state %s --settings %s -- true\n", file, state, file);
 }
 
 static void
 advise_budget(const struct batch *b, const struct limit_use *u)
 {
-	const struct instance	*real = b->real;
-	char			*command;
+	const struct instance *real = b->real;
 
 	if (real == NULL) {
 		(void)puts("  The service's operator can raise it.");
 	} else if (strcmp(u->owner, LIMITS_OF_INSTANCE) == 0) {
-		command = again_command("--state", real->guest[0] != '\0' ?
-		    real->shared : real->state);
+		SCOPED_TEXT char *command = again_command("--state",
+		    real->guest[0] != '\0' ? real->shared : real->state);
+
 		limits_advise_instance(u, stdout, command);
-		mem_free(command);
 	} else if (strstr(u->owner, real->guest) == NULL)
 		advise_shared(b);
 	else
@@ -224,8 +223,8 @@ static void
 advise_options(const struct batch *b, const struct limit_use *u,
     const PGresult *res)
 {
-	const char	*tokens = db_text(res, 0, "tokens");
-	char		 words[160];
+	const char *tokens = db_text(res, 0, "tokens");
+	char words[160];
 
 	if (text_is_same(db_text(res, 0, "cause"), "no_price")) {
 		/* Only the user knows the price, so this must not parse. */
@@ -242,11 +241,14 @@ advise_options(const struct batch *b, const struct limit_use *u,
 		    words, NULL);
 	} else if (strcmp(u->owner, "payonce batch") == 0) {
 		(void)snprintf(words, sizeof(words), "--max-spend %s%s%s",
-		    u->enough, tokens != NULL ? " --max-tokens " : "",
-		    tokens != NULL ? tokens : "");
-		advise(tokens != NULL ? "To buy them under a higher limit, and "
-		    "reserve less for each answer" : "To buy them under a "
-		    "higher limit", words, "--max-spend");
+		    u->enough, text_if(tokens != NULL, " --max-tokens "),
+		    text_or_empty(tokens));
+		if (tokens != NULL)
+			advise("To buy them under a higher limit, and reserve "
+			    "less for each answer", words, "--max-spend");
+		else
+			advise("To buy them under a higher limit", words,
+			    "--max-spend");
 	} else
 		advise_budget(b, u);
 }
@@ -255,35 +257,36 @@ advise_options(const struct batch *b, const struct limit_use *u,
 static bool
 explain(const struct batch *b, bool is_waiting)
 {
-	struct limit_use	 u;
-	struct buf		 report;
-	char			 member[128] = "";
-	const char		*text;
-	PGresult		*res;
-	bool			 is_found, is_held, is_full;
+	char member[128] = "";
 
-	if (buf_left(&b->request.token_limit) == 0)
+	if (!is_waiting && buf_left(&b->request.token_limit) == 0)
 		json_copy(prompt_limit_name(b), member, sizeof(member));
-	res = db_query(b->cli, sql_batch_obstacle, 2,
-	    (const char *[]){ b->job.id, member[0] != '\0' && !is_waiting ?
-	    member : NULL });
-	text = PQntuples(res) > 0 ? db_text(res, 0, "report") : NULL;
-	buf_init(&report, INPUT_BYTES_MAX);
-	is_found = text != NULL &&
-	    jtext_clean(text, strlen(text), &report) == 0 &&
-	    limits_read(jtext_of(&report), &u);
-	is_held = is_found && text_is_same(db_text(res, 0, "cause"), "held");
-	is_full = is_found && text_is_same(db_text(res, 0, "cause"), "limit");
+
+	SCOPED_ROWS PGresult *res = db_query(b->cli, sql_batch_obstacle, 2,
+	    (const char *[]){ b->job.id, text_filled_or(member, NULL) });
+
+	if (PQntuples(res) == 0)
+		return false;
+
+	const char *text = db_text(res, 0, "report");
+	const char *cause = db_text(res, 0, "cause");
+	const bool is_held = text_is_same(cause, "held");
+	const bool is_full = text_is_same(cause, "limit");
+	SCOPED_BUF struct buf report = { .max = INPUT_BYTES_MAX };
+	struct limit_use u;
+
+	if (text == NULL || jtext_clean(text, strlen(text), &report) != 0)
+		return false;
+	if (!limits_read(jtext_of(&report), &u))
+		return false;
 	/* Other waits end the command, and its closing lines explain them. */
-	is_found = is_found && (!is_waiting || is_held ||
-	    (is_full && u.until[0] != '\0'));
-	if (is_found && (is_full || is_held))
+	if (is_waiting && !is_held && !(is_full && u.until[0] != '\0'))
+		return false;
+	if (is_full || is_held)
 		limits_explain(b->cli, &u, stdout);
-	if (is_found && !text_is_same(db_text(res, 0, "cause"), "currency"))
+	if (!text_is_same(cause, "currency"))
 		advise_options(b, &u, res);
-	buf_done(&report);
-	PQclear(res);
-	return is_found;
+	return true;
 }
 
 bool

@@ -3,7 +3,7 @@
  */
 #include "frontend/batch/job/prices.h"
 
-#include "common/mem.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
 #include "frontend/lib/advice/again.h"
@@ -14,15 +14,13 @@
 static char *
 make_command(const struct batch *b, const char *provider)
 {
-	struct conf	*shipped;
-	bool		 needs_state;
-
 	if (b->real == NULL)
 		return advice_command(b->cli);
-	shipped = models_parse_conf("");
-	needs_state = instance_is_shadowed() || shipped == NULL ||
+
+	SCOPED(conf_free) struct conf *shipped = models_parse_conf("");
+	const bool needs_state = instance_is_shadowed() || shipped == NULL ||
 	    provider == NULL || conf_find_provider(shipped, provider) == NULL;
-	conf_free(&shipped);
+
 	return again_command("--state", needs_state ? b->real->state : NULL);
 }
 
@@ -30,39 +28,32 @@ bool
 prices_note_model(const struct batch *b, const char *provider,
     const char *model, bool has_limit, FILE *out)
 {
-	char			*command = make_command(b, provider);
-	const struct renewal	 r = { b->cli->conf, provider, model, command,
-				    out };
-	bool			 is_said = b->real != NULL &&
-				    renewal_is_needed(&r);
+	SCOPED_TEXT char *command = make_command(b, provider);
+	const struct renewal r =
+	    { b->cli->conf, provider, model, command, out };
 
-	if (is_said)
+	if (b->real != NULL && renewal_is_needed(&r)) {
 		renewal_note_missing(&r, "prices  ");
-	else if (has_limit)
-		is_said = renewal_note_age(&r, "prices  ");
-	mem_free(command);
-	return is_said;
+		return true;
+	}
+	return has_limit && renewal_note_age(&r, "prices  ");
 }
 
 void
 prices_advise_waiting(const struct batch *b)
 {
-	PGresult	*res = db_query(b->cli, "SELECT DISTINCT provider, "
-			    "model FROM payonce.generation_task WHERE job_id = "
-			    "$1 AND finished_at IS NULL AND wait_cause = "
-			    "'no_price' ORDER BY 1, 2 LIMIT 3", 1,
-			    (const char *[]){ b->job.id });
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT DISTINCT "
+	    "provider, model FROM payonce.generation_task WHERE job_id = $1 "
+	    "AND finished_at IS NULL AND wait_cause = 'no_price' ORDER BY 1, 2 "
+	    "LIMIT 3", 1, (const char *[]){ b->job.id });
 
 	for (int i = 0; i < PQntuples(res); i++) {
-		const char		*provider = db_text(res, i, "provider");
-		char			*command = make_command(b, provider);
-		const struct renewal	 r = { b->cli->conf, provider,
-					    db_text(res, i, "model"), command,
-					    stdout };
+		const char *provider = db_text(res, i, "provider");
+		SCOPED_TEXT char *command = make_command(b, provider);
+		const struct renewal r = { b->cli->conf, provider,
+		    db_text(res, i, "model"), command, stdout };
 
 		if (renewal_is_needed(&r))
 			renewal_advise(&r);
-		mem_free(command);
 	}
-	PQclear(res);
 }

@@ -5,7 +5,9 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/batch/batch.h"
 #include "frontend/instance/instance.h"
@@ -70,9 +72,8 @@ refuse_address(const struct batch *b, const char *former)
 static void
 list_variables(const struct batch *b, char *ret, size_t size)
 {
-	const char		*vendor = provider_secret_name(
-				    provider_of(b)->provider);
-	const struct sdk	*s = sdks_list();
+	const char *vendor = provider_secret_name(provider_of(b)->provider);
+	const struct sdk *s = sdks_list();
 
 	while (s->vendor != NULL && strcmp(s->vendor, vendor) != 0)
 		s++;
@@ -81,59 +82,58 @@ list_variables(const struct batch *b, char *ret, size_t size)
 		(void)strlcat(ret, s->accounts[i], size);
 		(void)strlcat(ret, ", ", size);
 	}
-	(void)strlcat(ret, s->custom_headers != NULL ? s->custom_headers :
-	    "account_header", size);
+	(void)strlcat(ret, text_or(s->custom_headers, "account_header"), size);
 }
 
 /* Another account would not know these requests, so it is not asked. */
 static int
 report_account(const struct batch *b, long long open, long long parked)
 {
-	char	 variables[512];
+	const long long rows = open > 0 ? open : parked;
+	char variables[512];
 
 	list_variables(b, variables, sizeof(variables));
-	cli_fail(b->cli, NULL, "%lld %s row%s bought for another organization, "
+	cli_fail(b->cli, NULL, "%lld %s %s bought for another organization, "
 	    "project or workspace; %s\n  next: repeat the command with these "
-	    "variables as they were then: %s", open > 0 ? open : parked,
-	    open > 0 ? "open" : "parked", (open > 0 ? open : parked) == 1 ?
-	    " was" : "s were", open > 0 ? "nothing was sent" :
-	    "this start does not ask for them", variables);
+	    "variables as they were then: %s", rows,
+	    open > 0 ? "open" : "parked", plural(rows, "row was", "rows were"),
+	    open > 0 ? "nothing was sent" : "this start does not ask for them",
+	    variables);
 	return open > 0 ? EXIT_CODE_FAILED : 0;
 }
 
 int
 server_check(struct batch *b)
 {
-	PGresult	*res;
-	int		 rc = 0;
-
 	if (b->real == NULL || b->job.id[0] == '\0')
 		return 0;
-	if ((res = query(b, check_sql)) == NULL)
+
+	SCOPED_ROWS PGresult *res = query(b, check_sql);
+
+	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	if (db_text(res, 0, "salt") == NULL)
-		rc = refuse_address(b, db_text(res, 0, "former"));
-	else if (db_i64(res, 0, "open", 0) + db_i64(res, 0, "parked", 0) > 0)
-		rc = report_account(b, db_i64(res, 0, "open", 0),
-		    db_i64(res, 0, "parked", 0));
-	if (rc == 0)
-		source_take_salt(b, db_text(res, 0, "salt"));
-	PQclear(res);
-	return rc;
+		return refuse_address(b, db_text(res, 0, "former"));
+
+	const int64_t open = db_i64(res, 0, "open", 0);
+	const int64_t parked = db_i64(res, 0, "parked", 0);
+
+	if (open + parked > 0 && report_account(b, open, parked) != 0)
+		return EXIT_CODE_FAILED;
+	source_take_salt(b, db_text(res, 0, "salt"));
+	return 0;
 }
 
 int
 server_resume(struct batch *b)
 {
-	PGresult	*res;
-
 	if (b->real == NULL)
 		return 0;
-	if ((res = query(b, "SELECT payonce.batch_resume($1, $2, $3, $4, "
-	    "$5)")) == NULL)
-		return EXIT_CODE_FAILED;
-	PQclear(res);
-	return 0;
+
+	SCOPED_ROWS PGresult *res =
+	    query(b, "SELECT payonce.batch_resume($1, $2, $3, $4, $5)");
+
+	return res != NULL ? 0 : EXIT_CODE_FAILED;
 }
 
 int
@@ -143,7 +143,8 @@ server_parse(const struct batch *b, bool is_real)
 		return 0;
 	if (!is_real)
 		return cli_usage(b->cli, "--new-address needs --real-money");
-	return strcmp(b->job.new_address, "replay") == 0 ||
-	    strcmp(b->job.new_address, "buy") == 0 ? 0 :
-	    cli_usage(b->cli, "--new-address takes replay or buy");
+	if (strcmp(b->job.new_address, "replay") != 0 &&
+	    strcmp(b->job.new_address, "buy") != 0)
+		return cli_usage(b->cli, "--new-address takes replay or buy");
+	return 0;
 }

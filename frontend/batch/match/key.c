@@ -8,9 +8,12 @@
 #include <search.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
+#include "common/log.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "frontend/batch/batch.h"
 #include "frontend/lib/sheet/sheet.h"
 
@@ -28,17 +31,19 @@ compare_seen(const void *a, const void *b)
 struct seen *
 key_see(struct batch *b, const char *key, size_t line)
 {
-	struct seen	*s = mem_alloc(sizeof(*s) + strlen(key) + 1);
-	struct seen	**node = NULL;
+	struct seen *s = mem_alloc(sizeof(*s) + strlen(key) + 1);
 
-	if (s != NULL) {
-		memcpy(s->key, key, strlen(key));
-		s->line = line;
-		node = tsearch(s, &b->match.seen, compare_seen);
-	}
-	if (node == NULL || *node != s)
+	memcpy(s->key, key, strlen(key));
+	s->line = line;
+
+	struct seen **node = tsearch(s, &b->match.seen, compare_seen);
+
+	/* The command ends without memory, as it does in mem_alloc(). */
+	if (node == NULL)
+		fatalx("out of memory");
+	if (*node != s)
 		mem_free(s);
-	return node != NULL ? *node : NULL;
+	return *node;
 }
 
 /* Of "attachment:CHECKSUM/NAME", the part that payonce.unnamed() keeps. */
@@ -110,19 +115,17 @@ key_fingerprint(uint64_t hash, const char *name)
 size_t *
 key_count(struct batch *b, uint64_t hash, int counter)
 {
-	char		 key[32];
-	struct seen	*s;
+	char key[32];
 
 	(void)snprintf(key, sizeof(key), "/%llx/%d", (unsigned long long)hash,
 	    counter);
-	return (s = key_see(b, key, 0)) != NULL ? &s->count : NULL;
+	return &key_see(b, key, 0)->count;
 }
 
 void
 key_find_name(const struct batch *b, struct row *r, const char *usual)
 {
-	const char	*wanted = b->sheet.name_column != NULL ?
-			    b->sheet.name_column : usual;
+	const char *wanted = text_or(b->sheet.name_column, usual);
 
 	r->name = fill_field(r, wanted, strlen(wanted));
 	/* A sheet of text often has a column of people's names. */
@@ -150,8 +153,8 @@ int
 key_build(struct batch *b, struct row *r, struct jtext body,
     const struct jtext *keyed, struct buf *out)
 {
-	struct buf	*filled = &b->request.filled;
-	int		 rc;
+	struct buf *filled = &b->request.filled;
+	int rc;
 
 	(void)strlcpy(r->error, "the input exceeds 16 MB", sizeof(r->error));
 	for (size_t i = 0; i < r->count; i++)
@@ -164,10 +167,12 @@ key_build(struct batch *b, struct row *r, struct jtext body,
 		rc = prompt_fill(b, r, keyed, filled);
 	else
 		rc = fill_row(b, r, filled);
-	if (rc != 0 ||
-	    (rc = settings_apply(b, &b->request.settings, r, filled)) != 0 ||
-	    (keyed != NULL &&
-	    (rc = settings_apply(b, &b->request.token_limit, r, filled)) != 0))
+	if (rc != 0)
+		return rc;
+	if ((rc = settings_apply(b, &b->request.settings, r, filled)) != 0)
+		return rc;
+	if (keyed != NULL &&
+	    (rc = settings_apply(b, &b->request.token_limit, r, filled)) != 0)
 		return rc;
 	if ((rc = attach_rewrite(&b->request.attachments, jtext_of(filled),
 	    out)) != 0)
@@ -179,10 +184,10 @@ key_build(struct batch *b, struct row *r, struct jtext body,
 void
 key_build_trimmed(struct batch *b, struct row *r, struct buf *out)
 {
-	char			*text = b->prompt.text;
-	const char		*rest = text, *name = NULL, *next;
-	const struct field	*f;
-	size_t			 len = 0, end;
+	char *text = b->prompt.text;
+	const char *rest = text, *name = NULL, *next;
+	const struct field *f;
+	size_t len = 0, end;
 
 	buf_reset(out);
 	while (text != NULL && (next = fill_next_name(&rest, &len)) != NULL)
@@ -195,9 +200,11 @@ key_build_trimmed(struct batch *b, struct row *r, struct buf *out)
 		continue;
 	if (text + end + 2 == name)
 		return;
-	if ((b->prompt.text = mem_printf("%.*s", (int)end, text)) == NULL ||
-	    key_build(b, r, (struct jtext){ NULL, 0 }, NULL, out) != 0)
+
+	SCOPED_TEXT char *trimmed = mem_printf("%.*s", (int)end, text);
+
+	b->prompt.text = trimmed;
+	if (key_build(b, r, (struct jtext){ NULL, 0 }, NULL, out) != 0)
 		buf_reset(out);
-	mem_free(b->prompt.text);
 	b->prompt.text = text;
 }

@@ -7,11 +7,17 @@
  * before 0.6 stored no sources, so their misread rows look like edited ones.
  * Without --redo-misread, such a batch only collects what it has ordered.
  */
+#include <sys/param.h>
+
 #include <errno.h>
+#include <stdcountof.h>
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/sheet/chained_cells.h"
 #include "frontend/lib/advice/again.h"
@@ -40,34 +46,30 @@ legacy_rows_differ(const struct batch *b, size_t row)
 	return b->match.former != NULL && b->match.former[row].print != 0;
 }
 
-static bool
-next_number(struct batch *b, uint64_t hash, int counter, uint32_t *ret)
+static uint32_t
+next_number(struct batch *b, uint64_t hash, int counter)
 {
-	size_t	*own = key_count(b, hash, OWN);
-	size_t	*highest = key_count(b, hash, HIGHEST);
-	size_t	*count = key_count(b, hash, counter);
+	size_t *own = key_count(b, hash, OWN);
+	size_t *highest = key_count(b, hash, HIGHEST);
+	size_t number;
 
-	if (own == NULL || highest == NULL || count == NULL)
-		return false;
-	if (count == own)
-		*own = *highest + 1;
-	*ret = (uint32_t)(count == own ? *own : *own + ++*count);
-	if (*ret > *highest)
-		*highest = *ret;
-	return true;
+	if (counter == OWN)
+		number = *own = *highest + 1;
+	else
+		number = *own + ++*key_count(b, hash, counter);
+	*highest = MAX(*highest, number);
+	return (uint32_t)number;
 }
 
-static bool
+static void
 number_rows(struct batch *b, bool are_misread)
 {
 	for (size_t i = 0; i < b->nrows; i++) {
-		struct slot	*s = &b->slots[i];
+		struct slot *s = &b->slots[i];
 
-		if (s->number > 0 && legacy_rows_differ(b, i) == are_misread &&
-		    !next_number(b, s->print, OWN, &s->number))
-			return false;
+		if (s->number > 0 && legacy_rows_differ(b, i) == are_misread)
+			s->number = next_number(b, s->print, OWN);
 	}
-	return true;
 }
 
 /*
@@ -75,43 +77,39 @@ number_rows(struct batch *b, bool are_misread)
  * take the task of one that really had this content.  The rows that still have
  * it therefore come first, then those that had it, and then those that get it.
  */
-static bool
+static void
 renumber(struct batch *b)
 {
-	if (!number_rows(b, false))
-		return false;
+	number_rows(b, false);
 	for (size_t i = 0; i < b->nrows; i++) {
-		struct legacy_rows	*f = &b->match.former[i];
+		struct legacy_rows *f = &b->match.former[i];
 
-		if (f->number > 0 &&
-		    !next_number(b, f->print, FORMER, &f->number))
-			return false;
+		if (f->number > 0)
+			f->number = next_number(b, f->print, FORMER);
 	}
-	return number_rows(b, true);
+	number_rows(b, true);
 }
 
 /*
  * Those numbers hold only for a misread row and for its equals, then or now.
  * The first pass notes their requests, and the second finds the equals.
  */
-static bool
+static void
 mark_numbered(struct batch *b)
 {
 	for (size_t n = 0; n < 2 * b->nrows; n++) {
-		const size_t	 row = n % b->nrows;
-		struct slot	*s = &b->slots[row];
-		const uint64_t	 prints[] = { s->print, s->trimmed_print,
+		const size_t row = n % b->nrows;
+		struct slot *s = &b->slots[row];
+		const uint64_t prints[] = { s->print, s->trimmed_print,
 		    s->bare_prints[0], s->bare_prints[1], s->former_print };
-		size_t		*count;
 
-		for (size_t i = 0; i < sizeof(prints) / sizeof(*prints); i++) {
-			if ((count = key_count(b, prints[i], MISREAD)) == NULL)
-				return false;
+		for (size_t i = 0; i < countof(prints); i++) {
+			size_t *count = key_count(b, prints[i], MISREAD);
+
 			*count += prints[i] != 0 && legacy_rows_differ(b, row);
 			s->has_former_number |= *count > 0;
 		}
 	}
-	return true;
 }
 
 int
@@ -124,25 +122,31 @@ legacy_rows_read(struct batch *b)
 	for (size_t i = 0; i < b->nrows; i++) {
 		if (b->slots[i].former_print == 0)
 			continue;
-		if (b->match.former == NULL && (b->match.former =
-		    mem_array(b->nrows, sizeof(*b->match.former))) == NULL)
-			return fail(b);
+		if (b->match.former == NULL)
+			b->match.former =
+			    mem_array(b->nrows, sizeof(*b->match.former));
 		b->match.former[i] = (struct legacy_rows){
 		    b->slots[i].former_print, b->slots[i].number > 0 };
 	}
-	return b->match.former == NULL || (renumber(b) && mark_numbered(b)) ?
-	    0 : fail(b);
+	if (b->match.former != NULL) {
+		renumber(b);
+		mark_numbered(b);
+	}
+	return 0;
 }
 
-int
+void
 legacy_rows_put(const struct batch *b, size_t row, struct buf *out)
 {
 	if (!legacy_rows_differ(b, row))
-		return 0;
-	return buf_printf(out, "\"former\":{\"number\":%u,\"print\":%lld},%s",
-	    b->match.former[row].number,
-	    (long long)source_stored_print(b, b->match.former[row].print),
-	    b->match.redoes_misread ? "\"redo_misread\":true," : "");
+		return;
+	jout_object(out, "former");
+	jout_int(out, "number", b->match.former[row].number);
+	jout_int(out, "print",
+	    source_stored_print(b, b->match.former[row].print));
+	jout_end_object(out);
+	if (b->match.redoes_misread)
+		jout_bool(out, "redo_misread", true);
 }
 
 /* The newest row_format whose release may have misread this file; 0: none. */
@@ -195,16 +199,16 @@ find_vacated(const struct places *p, int64_t line)
 static int
 compare_chunk(struct batch *b, const char *const *params, void *arg)
 {
-	struct places	*p = arg;
-	PGresult	*res = db_query(b->cli, "SELECT * FROM "
-			    "payonce.batch_origins($1, $2, $3, $4)", 4, params);
+	struct places *p = arg;
+	SCOPED_ROWS PGresult *res = db_query(b->cli,
+	    "SELECT * FROM payonce.batch_origins($1, $2, $3, $4)", 4, params);
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	for (int i = 0; i < PQntuples(res); i++) {
-		const int64_t	 origin = db_i64(res, i, "origin", 0);
-		const bool	 is_known = db_bool(res, i, "is_known");
-		struct place	*at = &p->all[p->next];
+		const int64_t origin = db_i64(res, i, "origin", 0);
+		const bool is_known = db_bool(res, i, "is_known");
+		struct place *at = &p->all[p->next];
 
 		/* The last element has no slot. */
 		if (at->slot == NULL ||
@@ -218,7 +222,6 @@ compare_chunk(struct batch *b, const char *const *params, void *arg)
 		    at->digest == db_i64(res, i, "digest", 0);
 		at->origin = origin == at->line ? 0 : origin;
 	}
-	PQclear(res);
 	return 0;
 }
 
@@ -226,26 +229,23 @@ compare_chunk(struct batch *b, const char *const *params, void *arg)
 static int
 read_places(struct batch *b, struct places *p)
 {
-	PGresult	*res = db_query(b->cli, "SELECT b.line, "
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT b.line, "
 	    "min(hashtextextended(t.input::text, 0)) AS digest FROM "
 	    "payonce.batch_task b JOIN payonce.generation_task t ON t.id = "
 	    "b.task_id WHERE b.job_id = $1 AND b.line IS NOT NULL GROUP BY 1 "
 	    "ORDER BY 1", 1, (const char *[]){ b->job.id });
-	bool		 has_all_lines = true;
+	bool has_all_lines = true;
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	p->count = (size_t)PQntuples(res);
 	p->all = mem_array(p->count + 1, sizeof(*p->all));
-	for (int i = 0; p->all != NULL && i < PQntuples(res); i++) {
+	for (int i = 0; i < PQntuples(res); i++) {
 		p->all[i].line = db_i64(res, i, "line", 0);
 		p->all[i].digest = db_i64(res, i, "digest", 0);
 		p->all[i].slot = rows_find(b, p->all[i].line);
 		has_all_lines &= p->all[i].slot != NULL;
 	}
-	PQclear(res);
-	if (p->all == NULL)
-		return fail(b);
 	for (size_t i = 0; !has_all_lines && i < p->count; i++)
 		p->all[i].slot = i < b->nrows ? &b->slots[i] : NULL;
 	return chunks_send(b, compare_chunk, p);
@@ -278,14 +278,13 @@ have_moved(const struct batch *b, const struct places *p)
 static int
 refuse_moved(const struct batch *b)
 {
-	char	*command = summary_command(b);
+	SCOPED_TEXT char *command = summary_command(b);
 
 	cli_fail(b->cli, NULL, "%s: rows were moved or deleted since the last "
 	    "start, so it is not known\n  which results are theirs. With the "
 	    "rows in their former order, this command\n  collects them.\n"
 	    "  To read them without the file:\n    %s list --job %s --answers",
-	    b->path, command != NULL ? command : "payonce", b->job.id);
-	mem_free(command);
+	    b->path, text_or(command, "payonce"), b->job.id);
 	return legacy_rows_refuse(b);
 }
 
@@ -297,7 +296,7 @@ keep_places(struct batch *b, const struct places *p)
 		return refuse_moved(b);
 	for (const struct place *at = p->all; at < p->all + p->count; at++) {
 		if (buf_printf(&b->match.kept_lines, "%s%u",
-		    at > p->all ? "," : "", at->slot->line) != 0)
+		    text_if(at > p->all, ","), at->slot->line) != 0)
 			return fail(b);
 		if (!at->is_same && !at->slot->is_misread) {
 			at->slot->is_misread = true;
@@ -310,24 +309,27 @@ keep_places(struct batch *b, const struct places *p)
 int
 legacy_rows_oldest_format(struct batch *b, int64_t *ret)
 {
-	PGresult	*res;
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT "
+	    "min(coalesce(row_format, 1)) AS format FROM payonce.batch_task "
+	    "WHERE job_id = $1", 1, (const char *[]){ b->job.id });
 
-	res = db_query(b->cli, "SELECT min(coalesce(row_format, 1)) AS format "
-	    "FROM payonce.batch_task WHERE job_id = $1", 1,
-	    (const char *[]){ b->job.id });
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	*ret = db_i64(res, 0, "format", ROW_FORMAT);
-	PQclear(res);
 	return 0;
+}
+
+static void
+places_done(struct places *p)
+{
+	mem_free(p->all);
 }
 
 int
 legacy_rows_admit(struct batch *b, bool would_buy)
 {
-	struct places	 places = { .all = NULL };
-	int64_t		 oldest;
-	int		 rc;
+	SCOPED(places_done) struct places places = {};
+	int64_t oldest;
 
 	/* The rows of those releases belong to the batch's first server. */
 	if (b->job.id[0] == '\0' || b->match.redoes_misread ||
@@ -338,13 +340,13 @@ legacy_rows_admit(struct batch *b, bool would_buy)
 	if (oldest > doubtful_format(b))
 		return 0;
 
-	rc = read_places(b, &places);
+	const int rc = read_places(b, &places);
+
 	/* Beyond --limit, a misread row would only lose its result. */
 	b->match.only_collects = would_buy || places.has_unknown;
-	if (rc == 0 && b->match.only_collects)
-		rc = keep_places(b, &places);
-	mem_free(places.all);
-	return rc;
+	if (rc != 0 || !b->match.only_collects)
+		return rc;
+	return keep_places(b, &places);
 }
 
 int
@@ -363,43 +365,47 @@ legacy_rows_refuse(const struct batch *b)
 int
 legacy_rows_find(struct batch *b, const char *const *params)
 {
-	PGresult	*res;
-	struct slot	*s;
-
 	if (b->match.former == NULL)
 		return 0;
-	res = db_query(b->cli, "SELECT r->>'line' AS line, r->>'name' AS name "
-	    "FROM json_array_elements($2::json) r WHERE payonce.batch_misread("
-	    "$1, r, $3, $4, true) IS NOT NULL", 4, params);
+
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT r->>'line' AS "
+	    "line, r->>'name' AS name FROM json_array_elements($2::json) r "
+	    "WHERE payonce.batch_misread($1, r, $3, $4, true) IS NOT NULL", 4,
+	    params);
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
 	for (int i = 0; i < PQntuples(res); i++) {
-		if ((s = rows_find(b, db_i64(res, i, "line", 0))) == NULL)
+		struct slot *s = rows_find(b, db_i64(res, i, "line", 0));
+
+		if (s == NULL)
 			continue;
 		b->match.misread++;
 		s->is_misread = true;
 	}
-	PQclear(res);
-	return res != NULL ? 0 : EXIT_CODE_FAILED;
+	return 0;
 }
 
 void
 legacy_rows_report(const struct batch *b, FILE *out)
 {
-	char	 lines[LISTED_ROWS * 12] = "", *text;
-	size_t	 listed = 0;
+	SCOPED_BUF struct buf lines = { .max = LISTED_ROWS * 12 };
+	size_t listed = 0;
 
 	for (size_t i = 0; i < b->nrows && listed < LISTED_ROWS; i++)
 		if (b->slots[i].is_misread)
-			(void)snprintf(lines + strlen(lines), sizeof(lines) -
-			    strlen(lines), "%s%u", listed++ > 0 ? ", " : "",
+			buf_printf(&lines, "%s%u", text_if(listed++ > 0, ", "),
 			    b->slots[i].line);
-	if (listed == 0 || (text = mem_printf("line %s%s: an earlier release "
-	    "sent other values than the cells have (%zu in all, marked in "
-	    "results.csv); --redo-misread buys these rows again", lines,
-	    listed < b->match.misread ? " and more" : "",
-	    b->match.misread)) == NULL)
+	if (listed == 0)
 		return;
+
+	SCOPED_TEXT char *text = mem_printf("line %s%s: an earlier release "
+	    "sent other values than the cells have (%zu in all, marked in "
+	    "results.csv); --redo-misread buys these rows again",
+	    buf_text(&lines), text_if(listed < b->match.misread, " and more"),
+	    b->match.misread);
+
 	term_wrap(b->cli, out, "misread ", "        ", text);
-	mem_free(text);
 }
 
 void

@@ -48,8 +48,8 @@ int	match_note_forms(struct batch *, struct slot *, const struct buf *keyed,
 	    const struct buf *trimmed);
 /* Finds each row's earlier self and result; it needs the job and the salt. */
 int	match_rows(struct batch *);
-/* Appends that as members of the row; 0 or PO_ENOMEM. */
-int	match_put(const struct batch *, size_t row, struct buf *out);
+/* Appends that as members of the row. */
+void	match_put(const struct batch *, size_t row, struct buf *out);
 /* In the transaction that enqueues the rows, after them. */
 int	match_commit(struct batch *);
 
@@ -61,7 +61,7 @@ struct seen {
 	char	key[];
 };
 
-/* Finds or adds a name, ignoring case; NULL: out of memory. */
+/* Finds or adds a name, ignoring case. */
 struct seen	*key_see(struct batch *, const char *key, size_t line);
 /* Sets row.name from --name, or else from the column usual. */
 void	key_find_name(const struct batch *, struct row *, const char *usual);
@@ -84,7 +84,7 @@ uint64_t key_hash_named(struct batch *, struct jtext input);
 uint64_t key_fingerprint(uint64_t hash, const char *name);
 /*
  * An unnamed row's identity is "the nth with this content".  This returns one
- * of that content's counters, of which reader.c uses 0; NULL: out of memory.
+ * of that content's counters, of which reader.c uses 0.
  */
 size_t	*key_count(struct batch *, uint64_t hash, int counter);
 
@@ -100,15 +100,15 @@ void	source_take_salt(struct batch *, const char *salt);
 int64_t	source_stored_print(const struct batch *, uint64_t print);
 /* A print for that model, xor this, is the print for the batch's model. */
 int64_t	source_shift(const struct batch *, const char *model);
-/* Appends the row's source, print and number as members; 0 or PO_ENOMEM. */
-int	source_put(const struct batch *, size_t row, struct buf *out);
+/* Appends the row's source, print and number as members. */
+void	source_put(const struct batch *, size_t row, struct buf *out);
 /* Sets each slot's former_print. */
 int	source_match(struct batch *);
 
 /* legacy_rows.c */
 int	legacy_rows_read(struct batch *);
-/* Appends the members that a row needs, if any; 0 or a negative code. */
-int	legacy_rows_put(const struct batch *, size_t row, struct buf *out);
+/* Appends the members that a row needs, if any. */
+void	legacy_rows_put(const struct batch *, size_t row, struct buf *out);
 /* Whether an earlier release has read this row differently. */
 bool	legacy_rows_differ(const struct batch *, size_t row);
 /* Of the job's tasks, or ROW_FORMAT if it has none; 0 or an exit code. */

@@ -11,8 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
@@ -37,15 +41,17 @@ static const char	first_sql[] =
 static const struct provider *
 find_provider(const struct batch *b, const char *name, struct conf **shipped)
 {
-	const struct conf		*conf = b->cli->conf;
-	const struct conf_provider	*p;
+	const struct conf *conf = b->cli->conf;
 
 	if (conf == NULL && *shipped == NULL)
 		*shipped = models_load_conf(NULL);
-	conf = conf != NULL ? conf : *shipped;
+	if (conf == NULL)
+		conf = *shipped;
 	if (conf == NULL || name == NULL)
 		return NULL;
-	p = conf_find_provider(conf, name);
+
+	const struct conf_provider *p = conf_find_provider(conf, name);
+
 	return p != NULL ? p->provider : NULL;
 }
 
@@ -56,99 +62,89 @@ read_models(const struct batch *b)
 	    (const char *[]){ b->job.id, b->kind });
 }
 
-static int
-add_shift(struct buf *shifts, const char *quoted_model, int64_t shift)
+static void
+add_shift(struct buf *shifts, const char *model, int64_t shift)
 {
-	return buf_printf(shifts, "%s{\"model\":%s,\"shift\":%lld}",
-	    buf_left(shifts) > 0 ? "," : "", quoted_model, (long long)shift);
+	jout_object(shifts, NULL);
+	jout_string(shifts, "model", model);
+	jout_int(shifts, "shift", shift);
+	jout_end_object(shifts);
 }
 
 /*
  * Its tasks have prints with its name, with none, or with that of any model
  * under which they were kept, such as a mistyped one.
  */
-static int
+static void
 add_predecessor(const struct batch *b, const char *model,
     const PGresult *models, struct buf *list, struct buf *shifts)
 {
-	int		 rc = buf_puts(list, buf_left(list) > 0 ? "," : "");
-	const size_t	 start = buf_left(list);
-	const char	*quoted;
-
-	if (rc == 0)
-		rc = text_put_json(list, model, strlen(model));
-	quoted = buf_text(list) + start;
-	if (rc == 0)
-		rc = add_shift(shifts, quoted, 0);
-	if (rc == 0)
-		rc = add_shift(shifts, quoted, source_shift(b, NULL));
-	for (int i = 0; rc == 0 && i < PQntuples(models); i++) {
-		const int64_t	 shift = source_shift(b, db_text(models, i,
-				    "model"));
+	jout_string(list, NULL, model);
+	add_shift(shifts, model, 0);
+	add_shift(shifts, model, source_shift(b, NULL));
+	for (int i = 0; i < PQntuples(models); i++) {
+		const int64_t shift =
+		    source_shift(b, db_text(models, i, "model"));
 
 		if (shift != 0)
-			rc = add_shift(shifts, quoted, shift);
+			add_shift(shifts, model, shift);
 	}
-	return rc;
 }
 
 int
 model_find_predecessors(struct batch *b)
 {
-	const char	*model = b->model != NULL ? b->model : b->prompt.model;
-	struct conf	*shipped = NULL;
-	struct buf	 list, shifts;
-	PGresult	*res;
-	bool		 has_others = false;
-	int		 rc;
+	const char *model = text_or(b->model, b->prompt.model);
 
 	if (b->job.id[0] == '\0' || b->kind == NULL || model == NULL)
 		return 0;
-	if ((res = read_models(b)) == NULL)
+
+	SCOPED_ROWS PGresult *res = read_models(b);
+	SCOPED(conf_free) struct conf *shipped = NULL;
+	SCOPED_BUF struct buf list = { .max = INPUT_BYTES_MAX };
+	SCOPED_BUF struct buf shifts = { .max = INPUT_BYTES_MAX };
+	bool has_others = false;
+
+	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	buf_init(&list, INPUT_BYTES_MAX);
-	buf_init(&shifts, INPUT_BYTES_MAX);
-	rc = buf_puts(&list, "");
-	for (int i = 0; rc == 0 && i < PQntuples(res); i++) {
-		const char		*other = db_text(res, i, "model");
-		const struct provider	*p;
+	jout_array(&shifts, NULL);
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *other = db_text(res, i, "model");
 
 		if (strcmp(other, model) == 0)
 			continue;
+
+		const struct provider *p =
+		    find_provider(b, db_text(res, i, "provider"), &shipped);
+
 		has_others = true;
-		p = find_provider(b, db_text(res, i, "provider"), &shipped);
 		if ((db_bool(res, i, "is_refused") &&
 		    db_i64(res, i, "paid", 0) > 0) ||
 		    (p != NULL && retirement_is_replaced(p, other, model)))
-			rc = add_predecessor(b, other, res, &list, &shifts);
+			add_predecessor(b, other, res, &list, &shifts);
 	}
-	b->match.shifts = mem_printf("[%s]", buf_text(&shifts));
+	jout_end_array(&shifts);
+	if (buf_status(&list) != 0 || buf_status(&shifts) != 0)
+		return batch_fail_memory(b);
+	b->match.shifts = buf_steal(&shifts, NULL);
 	/* Even an empty list keeps what the rows have inherited before. */
-	if (rc != 0 || b->match.shifts == NULL || (has_others &&
-	    (b->match.predecessors = mem_strdup(buf_text(&list))) == NULL)) {
-		cli_fail(b->cli, NULL, "out of memory");
-		rc = EXIT_CODE_FAILED;
-	}
-	buf_done(&list);
-	buf_done(&shifts);
-	conf_free(&shipped);
-	PQclear(res);
-	return rc;
+	if (has_others)
+		b->match.predecessors = buf_steal(&list, NULL);
+	return 0;
 }
 
 static void
 find_end(const struct batch *b, const PGresult *res, int row,
     struct retirement *ret)
 {
-	const char		*model = db_text(res, row, "model");
-	struct conf		*shipped = NULL;
-	const struct provider	*p = find_provider(b, db_text(res, row,
-				    "provider"), &shipped);
+	const char *model = db_text(res, row, "model");
+	SCOPED(conf_free) struct conf *shipped = NULL;
+	const struct provider *p =
+	    find_provider(b, db_text(res, row, "provider"), &shipped);
 
 	*ret = (struct retirement){ .is_near = false };
 	if (p != NULL && model != NULL)
 		retirement_find(p, model, ret);
-	conf_free(&shipped);
 }
 
 /* A successor inherits only the rows of the model that has ended. */
@@ -156,24 +152,28 @@ static void
 warn_of_others(const struct batch *b, const char *ended, const char *successor,
     FILE *out)
 {
-	const long long	 rows = db_count(b->cli, sql_batch_replaced, 3,
-			    (const char *[]){ b->job.id, ended, successor });
+	const long long rows = db_count(b->cli, sql_batch_replaced, 3,
+	    (const char *[]){ b->job.id, ended, successor });
 
 	if (rows > 0)
 		(void)fprintf(out, "  But that buys up to %lld finished row%s "
-		    "of other models again.\n", rows, rows == 1 ? "" : "s");
+		    "of other models again.\n", rows, plural_s(rows));
 }
 
 /* The provider is named, since the successor's name might select another. */
 static void
 offer_successor(const struct batch *b, const char *successor, FILE *out)
 {
+	struct again change = { .dropped = "--model", .option = "--model",
+	    .value = successor, .may_ask = true };
+
+	if (b->real != NULL) {
+		change.replaced = b->model;
+		change.by = b->real->provider;
+	}
 	(void)fprintf(out, "  To keep the finished rows, and buy only the "
 	    "others from %s:\n", successor);
-	again_print(out, &(struct again){ .dropped = "--model",
-	    .option = "--model", .value = successor, .may_ask = true,
-	    .replaced = b->real != NULL ? b->model : NULL,
-	    .by = b->real != NULL ? b->real->provider : NULL });
+	again_print(out, &change);
 }
 
 /* A batch that began after the end may be at a server that has the model. */
@@ -205,47 +205,46 @@ report_end(const struct batch *b, const PGresult *first, FILE *out)
 static int
 count_kept(struct batch *b, const char *const *params, void *arg)
 {
-	PGresult	*res = db_query(b->cli, "SELECT payonce.batch_kept($1, "
-			    "$2, $3, $4) AS n", 4, params);
-	long long	*count = arg;
+	SCOPED_ROWS PGresult *res = db_query(b->cli,
+	    "SELECT payonce.batch_kept($1, $2, $3, $4) AS n", 4, params);
+	long long *count = arg;
 
 	*count += db_i64(res, 0, "n", 0);
-	PQclear(res);
 	return res != NULL ? 0 : EXIT_CODE_FAILED;
 }
 
 static void
 report_predecessors(struct batch *b, FILE *out)
 {
-	long long	 count = 0;
-	char		*text;
+	long long count = 0;
 
-	if (b->match.predecessors == NULL || b->match.predecessors[0] == '\0' ||
-	    chunks_send(b, count_kept, &count) != 0 ||
-	    (text = mem_printf("%lld row%s from %s; %s", count, count == 1 ?
-	    "" : "s", b->match.predecessors, count > 0 ? "--redo buys one "
-	    "again, and another --out all" : "a row is kept only with the same "
-	    "prompt and settings")) == NULL)
+	if (b->match.predecessors == NULL || b->match.predecessors[0] == '\0')
 		return;
+	if (chunks_send(b, count_kept, &count) != 0)
+		return;
+
+	const char *remark = count > 0 ?
+	    "--redo buys one again, and another --out all" :
+	    "a row is kept only with the same prompt and settings";
+	SCOPED_TEXT char *text = mem_printf("%lld row%s from %s; %s", count,
+	    plural_s(count), b->match.predecessors, remark);
+
 	term_wrap(b->cli, out, "kept    ", "        ", text);
-	mem_free(text);
 }
 
 int
 model_report(struct batch *b, bool is_quoted, FILE *out)
 {
-	char		*row = NULL;
-	size_t		 cap = 0;
-	PGresult	*res;
+	SCOPED_LINE char *row = NULL;
+	size_t cap = 0;
 
 	if (b->kind == NULL || fseek(b->rows, 0, SEEK_SET) != 0 ||
-	    getline(&row, &cap, b->rows) < 0) {
-		free(row);
+	    getline(&row, &cap, b->rows) < 0)
 		return 0;
-	}
-	res = db_query(b->cli, first_sql, 4,
+
+	SCOPED_ROWS PGresult *res = db_query(b->cli, first_sql, 4,
 	    (const char *[]){ b->kind, b->model, row, b->job.id });
-	free(row);
+
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	if (PQntuples(res) > 0 && is_quoted &&
@@ -255,32 +254,32 @@ model_report(struct batch *b, bool is_quoted, FILE *out)
 	report_predecessors(b, out);
 	if (PQntuples(res) > 0)
 		report_end(b, res, out);
-	PQclear(res);
 	return 0;
 }
 
 char *
 model_describe_change(const struct batch *b)
 {
-	PGresult	*res = b->kind != NULL ? read_models(b) : NULL;
-	long long	 kept = 0;
-	char		*text = NULL;
+	if (b->kind == NULL)
+		return NULL;
 
-	for (int i = 0; text == NULL && i < PQntuples(res); i++) {
-		const long long	 rows = db_i64(res, i, "finished", 0);
+	SCOPED_ROWS PGresult *res = read_models(b);
+	long long kept = 0;
+
+	for (int i = 0; i < PQntuples(res); i++) {
+		const long long rows = db_i64(res, i, "finished", 0);
 
 		if (db_bool(res, i, "is_refused"))
 			kept += db_i64(res, i, "listed", 0);
 		else if (rows > 0 && kept == 0)
-			text = mem_printf("Any model but %s buys up to %lld "
+			return mem_printf("Any model but %s buys up to %lld "
 			    "finished row%s again", db_text(res, i, "model"),
-			    rows, rows == 1 ? "" : "s");
+			    rows, plural_s(rows));
 	}
-	if (kept > 0)
-		text = mem_printf("That keeps the %lld finished row%s", kept,
-		    kept == 1 ? "" : "s");
-	PQclear(res);
-	return text;
+	if (kept == 0)
+		return NULL;
+	return mem_printf("That keeps the %lld finished row%s", kept,
+	    plural_s(kept));
 }
 
 /* False if that model has not ended, or has no successor. */
@@ -305,13 +304,13 @@ advise_successor(const struct batch *b, const PGresult *models, int row)
 void
 model_advise(struct batch *b)
 {
-	PGresult	*res;
-
 	if (b->kind == NULL || b->cli->is_json ||
 	    PQstatus(b->cli->db) != CONNECTION_OK)
 		return;
-	res = db_try(b->cli, sql_batch_models, 2,
+
+	SCOPED_ROWS PGresult *res = db_try(b->cli, sql_batch_models, 2,
 	    (const char *[]){ b->job.id, b->kind });
+
 	for (int i = 0; i < PQntuples(res); i++) {
 		/* A model that has been replaced has no failed rows left. */
 		if (!db_bool(res, i, "is_refused") ||
@@ -320,5 +319,4 @@ model_advise(struct batch *b)
 		if (advise_successor(b, res, i))
 			break;
 	}
-	PQclear(res);
 }

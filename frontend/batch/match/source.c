@@ -11,9 +11,11 @@
  * the same CELL_FORMATS, since finding a cell's format can be corrected too.
  * So have the user's own prompt { } templates, which 0.6 did not record.
  */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/text.h"
@@ -47,9 +49,9 @@ digest_options(const struct batch *b, const char *fields,
 		    { "encoding", encoding },
 		{ "step_model", b->request.step_model }
 	};
-	uint64_t		 digest = b->match.target;
+	uint64_t digest = b->match.target;
 
-	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+	for (size_t i = 0; i < countof(options); i++)
 		digest = add_option(digest, options[i][0], options[i][1]);
 	for (; *settings != NULL; settings++)
 		digest = add_option(digest, "set", *settings);
@@ -123,35 +125,39 @@ source_shift(const struct batch *b, const char *model)
 static int64_t
 digest_templates(const struct batch *b)
 {
-	const struct jtext	 own = b->prompt.text == NULL ?
-	    (struct jtext){ NULL, 0 } :
+	if (b->prompt.text == NULL)
+		return 0;
+
+	const struct jtext own =
 	    jtext_child(jtext_of(&b->request.rules), "own_prompt");
 
-	return own.at == NULL ? 0 :
-	    (int64_t)sheet_digest(SHEET_DIGEST, own.at, own.len);
+	if (own.at == NULL)
+		return 0;
+	return (int64_t)sheet_digest(SHEET_DIGEST, own.at, own.len);
 }
 
-int
+/* The identity and the salt enter the row's key, so their texts are fixed. */
+void
 source_put(const struct batch *b, size_t row, struct buf *out)
 {
-	const struct slot	*s = &b->slots[row];
-	char			 number[16];
-	const char		*identity = s->number > 0 ? number : s->name;
-	int			 rc = buf_puts(out, "\"identity\":");
+	const struct slot *s = &b->slots[row];
+	char number[16], salt[24];
 
 	(void)snprintf(number, sizeof(number), "/%u", s->number);
-	if (rc == 0)
-		rc = text_put_json(out, identity, strlen(identity));
-	if (rc == 0)
-		rc = buf_putc(out, ',');
-	if (rc == 0 && b->match.salt != 0)
-		rc = buf_printf(out, "\"salt\":\"/%llx\",",
+	jout_string(out, "identity", s->number > 0 ? number : s->name);
+	if (b->match.salt != 0) {
+		(void)snprintf(salt, sizeof(salt), "/%llx",
 		    (unsigned long long)b->match.salt);
-	return rc != 0 ? rc : buf_printf(out, "\"source\":[%lld,%lld,%d,%lld],"
-	    "\"print\":%lld,\"number\":%u,", (long long)s->source.values,
-	    (long long)s->source.formats, CELL_FORMATS,
-	    (long long)digest_templates(b),
-	    (long long)source_stored_print(b, s->print), s->number);
+		jout_string(out, "salt", salt);
+	}
+	jout_array(out, "source");
+	jout_int(out, NULL, (int64_t)s->source.values);
+	jout_int(out, NULL, (int64_t)s->source.formats);
+	jout_int(out, NULL, CELL_FORMATS);
+	jout_int(out, NULL, digest_templates(b));
+	jout_end_array(out);
+	jout_int(out, "print", source_stored_print(b, s->print));
+	jout_int(out, "number", s->number);
 }
 
 static int
@@ -193,30 +199,30 @@ match(struct batch *b, struct slot **sorted, const PGresult *res)
 static int
 match_tasks(struct batch *b)
 {
-	char		 templates[24];
-	const char	*params[] = { b->job.id, templates };
-	struct slot	**sorted = mem_array(b->nrows, sizeof(struct slot *));
-	PGresult	*res;
-	int		 rc = 0;
+	char templates[24];
+	const char *params[] = { b->job.id, templates };
+	int rc = 0;
 
 	(void)snprintf(templates, sizeof(templates), "%lld",
 	    (long long)digest_templates(b));
-	if (sorted == NULL || !PQsendQueryParams(b->cli->db, "SELECT print, "
+	if (!PQsendQueryParams(b->cli->db, "SELECT print, "
 	    "source[1] AS cells, source[2] AS formats, source[3] AS reader "
 	    "FROM payonce.batch_task WHERE job_id = $1 AND print IS NOT NULL "
 	    "AND coalesce(source[4] = $2, true) "
 	    "GROUP BY 1, 2, 3, 4 ORDER BY max(task_id)", 2, NULL, params, NULL,
 	    NULL, 0)) {
-		cli_fail(b->cli, NULL, "%s", sorted == NULL ? "out of memory" :
+		cli_fail(b->cli, NULL,
 		    "the connection to the database was lost");
-		mem_free(sorted);
 		return EXIT_CODE_FAILED;
 	}
 	(void)PQsetSingleRowMode(b->cli->db);
+
+	struct slot **sorted = mem_array(b->nrows, sizeof(struct slot *));
+
 	for (size_t i = 0; i < b->nrows; i++)
 		sorted[i] = &b->slots[i];
 	qsort(sorted, b->nrows, sizeof(struct slot *), compare_slots);
-	while ((res = PQgetResult(b->cli->db)) != NULL) {
+	for (PGresult *res; (res = PQgetResult(b->cli->db)) != NULL;) {
 		if (PQresultStatus(res) == PGRES_SINGLE_TUPLE) {
 			match(b, sorted, res);
 		} else if (PQresultStatus(res) != PGRES_TUPLES_OK && rc == 0) {
@@ -244,12 +250,14 @@ swap_values(struct batch *b)
 int
 source_match(struct batch *b)
 {
-	int	 rc = 0;
-
 	if (b->sheet.encoding != NULL) {
 		swap_values(b);
-		rc = match_tasks(b);
+
+		const int rc = match_tasks(b);
+
 		swap_values(b);
+		if (rc != 0)
+			return rc;
 	}
-	return rc != 0 ? rc : match_tasks(b);
+	return match_tasks(b);
 }

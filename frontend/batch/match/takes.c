@@ -6,9 +6,11 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/terminal/preview.h"
 #include "frontend/lib/advice/again.h"
+#include "frontend/lib/db/execute.h"
 
 enum { TAKE_MAX = 1000000 };
 
@@ -37,10 +39,9 @@ static int
 parse_list(struct batch *b, const char *s, size_t option)
 {
 	do {
-		const char	*digits = find_number(s);
-		char		 text[16] = "";
-		struct choice	*c;
-		int64_t		 number;
+		const char *digits = find_number(s);
+		char text[16] = "";
+		int64_t number;
 
 		if (digits != NULL)
 			(void)snprintf(text, sizeof(text), "%.*s",
@@ -50,8 +51,9 @@ parse_list(struct batch *b, const char *s, size_t option)
 			return cli_usage(b->cli, "--take \"%.60s\": expected a "
 			    "row's name and a take's number from 1, such as "
 			    "SKU-1=2; index.html shows the takes", s);
-		if ((c = mem_alloc(sizeof(*c) + (size_t)(digits - s))) == NULL)
-			return output_fail(b);
+
+		struct choice *c = mem_alloc(sizeof(*c) + (size_t)(digits - s));
+
 		memcpy(c->name, s, (size_t)(digits - s) - 1);
 		c->number = (int)number;
 		c->option = option;
@@ -66,11 +68,10 @@ parse_list(struct batch *b, const char *s, size_t option)
 int
 takes_parse(struct batch *b)
 {
-	int	 rc = 0;
-
-	for (size_t i = 0; rc == 0 && b->match.take[i] != NULL; i++)
-		rc = parse_list(b, b->match.take[i], i);
-	return rc;
+	for (size_t i = 0; b->match.take[i] != NULL; i++)
+		if (parse_list(b, b->match.take[i], i) != 0)
+			return EXIT_CODE_USAGE;
+	return 0;
 }
 
 int
@@ -113,25 +114,21 @@ takes_report_missing(const struct batch *b)
 int
 takes_number(struct batch *b)
 {
-	PGresult	*res = db_query(b->cli, "SELECT payonce.number_takes("
-			    "id) FROM payonce.job WHERE dedupe_key = $1", 1,
-			    (const char *[]){ b->job.key });
-
-	PQclear(res);
-	return res != NULL ? 0 : EXIT_CODE_FAILED;
+	return db_execute(b->cli, "SELECT payonce.number_takes(id) FROM "
+	    "payonce.job WHERE dedupe_key = $1", 1,
+	    (const char *[]){ b->job.key });
 }
 
 int
 takes_refuse_stale(const struct batch *b, const struct slot *s)
 {
-	char	*name = term_clean(s->name);
+	SCOPED_TEXT char *name = term_clean(s->name);
 
 	cli_fail(b->cli, NULL, "--take: row %s has %s since the last start, "
 	    "so nothing was bought or changed\n  Run it without --take first, "
-	    "and then choose again:", name != NULL ? name : "", s->is_numbered ?
-	    "moved or changed" : "changed");
+	    "and then choose again:", name,
+	    s->is_numbered ? "moved or changed" : "changed");
 	again_print(stderr, &(struct again){ .may_ask = true });
-	mem_free(name);
 	return EXIT_CODE_FAILED;
 }
 

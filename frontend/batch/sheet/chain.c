@@ -7,8 +7,10 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/batch/batch.h"
 
 #define MARKER	".payonce-media"
@@ -16,27 +18,28 @@
 static char *
 read_marker(const char *dir)
 {
-	char	 path[PATH_MAX + sizeof(MARKER)], *title = NULL;
+	char path[PATH_MAX + sizeof(MARKER)], *title = NULL;
 
 	(void)snprintf(path, sizeof(path), "%s/" MARKER, dir);
-	return dir[0] != '\0' && fd_read_file(path, NAME_MAX, &title,
-	    NULL) == 0 ? title : NULL;
+	if (dir[0] == '\0' || fd_read_file(path, NAME_MAX, &title, NULL) != 0)
+		return NULL;
+	return title;
 }
 
 bool
 chain_is_media(const struct batch *b)
 {
-	char		*title = read_marker(b->out);
-	const bool	 is_marked = title != NULL;
+	SCOPED_TEXT char *title = read_marker(b->out);
 
-	mem_free(title);
-	return is_marked;
+	return title != NULL;
 }
 
 int
 chain_mark(const struct batch *b, const char *title)
 {
-	return fd_replace_file(b->out, MARKER, title) != 0 ? output_fail(b) : 0;
+	if (fd_replace_file(b->out, MARKER, title) != 0)
+		return output_fail(b);
+	return 0;
 }
 
 void
@@ -64,10 +67,12 @@ is_used(const struct batch *b)
 bool
 chain_leaves_out(struct batch *b, struct chain *c, struct row *r)
 {
-	const struct field	*f = c->title == NULL ? NULL :
-				    fill_field(r, c->title, strlen(c->title));
-	char			 name[ROW_NAME_MAX];
-	const size_t		 len = strlen(c->names);
+	if (c->title == NULL)
+		return false;
+
+	const struct field *f = fill_field(r, c->title, strlen(c->title));
+	const size_t len = strlen(c->names);
+	char name[ROW_NAME_MAX];
 
 	if (f == NULL || f->text[0] != '\0' || (c->must_be_used && !is_used(b)))
 		return false;
@@ -78,7 +83,7 @@ chain_leaves_out(struct batch *b, struct chain *c, struct row *r)
 		(void)snprintf(name, sizeof(name), "line %zu", r->line);
 	if (c->named == c->count && len + strlen(name) + 2 < sizeof(c->names)) {
 		(void)snprintf(c->names + len, sizeof(c->names) - len, "%s%s",
-		    len > 0 ? ", " : "", name);
+		    text_if(len > 0, ", "), name);
 		c->named++;
 	}
 	c->count++;
@@ -88,16 +93,15 @@ chain_leaves_out(struct batch *b, struct chain *c, struct row *r)
 void
 chain_end(const struct batch *b, struct chain *c)
 {
-	char	*names = c->count > 0 ? term_clean(c->names) : NULL;
-	char	 more[48] = "";
+	SCOPED_TEXT char *names = term_clean(c->names);
+	char more[48] = "";
 
 	if (c->named < c->count)
 		(void)snprintf(more, sizeof(more), " and %zu more",
 		    c->count - c->named);
-	if (names != NULL)
-		cli_fail(b->cli, NULL, "%s: %zu row%s no file, and %s left "
-		    "out: %s%s", b->path, c->count, c->count == 1 ? " has" :
-		    "s have", c->count == 1 ? "is" : "are", names, more);
-	mem_free(names);
+	if (c->count > 0)
+		cli_fail(b->cli, NULL, "%s: %zu %s left out: %s%s", b->path,
+		    c->count, plural(c->count, "row has no file, and is",
+		    "rows have no file, and are"), names, more);
 	mem_free(c->title);
 }

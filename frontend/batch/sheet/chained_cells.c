@@ -10,9 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/text.h"
 #include "frontend/batch/sheet/doubts.h"
 #include "frontend/instance/site/site.h"
 #include "sql/queries.h"
@@ -25,62 +28,62 @@ enum { TITLES_MAX = 1 << 20, COUNTER = -2 };	/* see key_count() */
 int
 chained_cells_mark(const struct answers *a)
 {
-	const struct batch	*b = a->batch;
-	const char		*inherited = b->sheet.answer_titles;
-	struct buf		 list;
-	char			*former;
-	int			 rc;
+	const struct batch *b = a->batch;
+	SCOPED_BUF struct buf list = { .max = TITLES_MAX };
 
-	buf_init(&list, TITLES_MAX);
-	rc = buf_puts(&list, inherited != NULL ? inherited : "");
-	for (size_t i = 0; rc == 0 && i < a->count; i++)
-		rc = buf_printf(&list, "\n%s\n", a->titles[i]);
-	former = directory_read_in(b->out, TITLES, TITLES_MAX);
-	if (rc == 0 && (former == NULL || strcmp(former, buf_text(&list)) != 0))
-		rc = fd_replace_file(b->out, TITLES, buf_text(&list));
-	mem_free(former);
-	buf_done(&list);
-	return rc != 0 ? output_fail(b) : 0;
+	buf_puts(&list, text_or_empty(b->sheet.answer_titles));
+	for (size_t i = 0; i < a->count; i++)
+		buf_printf(&list, "\n%s\n", a->titles[i]);
+
+	SCOPED_TEXT char *former =
+	    directory_read_in(b->out, TITLES, TITLES_MAX);
+
+	if (buf_status(&list) != 0)
+		return output_fail(b);
+	if (text_is_same(former, buf_text(&list)))
+		return 0;
+	if (fd_replace_file(b->out, TITLES, buf_text(&list)) != 0)
+		return output_fail(b);
+	return 0;
 }
 
 /* Releases before 0.14 wrote no list, but the database may have the schema. */
 static int
 query_titles(struct batch *b, const char *key)
 {
-	PGresult	*res;
-	const char	*titles;
+	SCOPED_ROWS PGresult *res =
+	    db_query(b->cli, sql_batch_answer_titles, 1, &key);
 
-	res = db_query(b->cli, sql_batch_answer_titles, 1, &key);
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	titles = db_text(res, 0, "titles");
-	b->sheet.answer_titles = mem_strdup(titles != NULL ? titles :
-	    ANY_TITLE);
-	PQclear(res);
-	return b->sheet.answer_titles != NULL ? 0 : output_fail(b);
+	b->sheet.answer_titles =
+	    mem_strdup(text_or(db_text(res, 0, "titles"), ANY_TITLE));
+	return 0;
 }
 
 int
 chained_cells_begin(struct batch *b, int (*open_db)(struct batch *, void *),
     void *arg)
 {
-	const char	*dir = b->request.attachments.roots[0];
-	char		*key;
-	int		 rc = 0;
+	const char *dir = b->request.attachments.roots[0];
 
 	if (dir[0] == '\0')
 		return 0;
-	key = directory_read_in(dir, BATCH_MARKER, sizeof(b->job.key));
+
+	SCOPED_TEXT char *key =
+	    directory_read_in(dir, BATCH_MARKER, sizeof(b->job.key));
+
 	if (key == NULL)
 		return 0;
 	b->sheet.answer_titles = directory_read_in(dir, TITLES, TITLES_MAX);
-	if (b->sheet.answer_titles == NULL) {
-		rc = open_db(b, arg);
-		if (rc == 0)
-			rc = query_titles(b, key);
-	}
-	mem_free(key);
-	return rc;
+	if (b->sheet.answer_titles != NULL)
+		return 0;
+
+	const int rc = open_db(b, arg);
+
+	if (rc != 0)
+		return rc;
+	return query_titles(b, key);
 }
 
 static bool
@@ -111,19 +114,17 @@ find_author(const struct batch *b, const struct chain *c, const char *title)
 static uint64_t
 print_as_written(struct batch *b, struct row *r)
 {
-	const struct attachments	 own = b->request.attachments;
-	char				 name[ROW_NAME_MAX + 1] = "";
-	struct buf			 input;
-	uint64_t			 print = 0;
+	const struct attachments own = b->request.attachments;
+	char name[ROW_NAME_MAX + 1] = "";
+	SCOPED_BUF struct buf input = { .max = INPUT_BYTES_MAX };
+	uint64_t print = 0;
 
 	b->request.attachments.by_path = b->request.attachments.list = NULL;
 	key_find_name(b, r, "name");
 	if (r->name != NULL && b->prompt.text == NULL)
 		key_put_name(r->name->text, name);
-	buf_init(&input, INPUT_BYTES_MAX);
 	if (key_build(b, r, (struct jtext){ NULL, 0 }, NULL, &input) == 0)
 		print = key_fingerprint(key_hash(b, jtext_of(&input)), name);
-	buf_done(&input);
 	attach_done(&b->request.attachments);
 	b->request.attachments = own;
 	return print;
@@ -162,19 +163,18 @@ chained_cells_read(struct batch *b, const struct chain *c, struct row *r)
 static char *
 find_directory(const struct batch *b, const char *name)
 {
-	char	*path;
-
 	if (b->request.attachments.roots[1][0] != '\0' || name[0] == '/')
 		return NULL;
 	if (access(name, R_OK) == 0)
 		return mem_strdup(".");
-	path = mem_printf("%s/../%s", b->request.attachments.roots[0], name);
-	if (path != NULL && access(path, R_OK) == 0) {
-		path[strlen(path) - strlen(name)] = '\0';
-		return path;
-	}
-	mem_free(path);
-	return NULL;
+
+	SCOPED_TEXT char *path =
+	    mem_printf("%s/../%s", b->request.attachments.roots[0], name);
+
+	if (access(path, R_OK) != 0)
+		return NULL;
+	path[strlen(path) - strlen(name)] = '\0';
+	return scope_take(&path);
 }
 
 void
@@ -195,59 +195,50 @@ chained_cells_detach(struct batch *b, struct row *r, struct slot *s)
 	    "the sheet or to --files", r->error), dir);
 }
 
-static int
+/* The elements of an array in SQL; nothing if no row has such a print. */
+static void
 list_prints(const struct batch *b, struct buf *out)
 {
-	int	 rc = 0;
-
 	for (const struct slot *s = b->slots; s < b->slots + b->nrows; s++)
-		if (rc == 0 && s->guarded_print != 0 &&
-		    s->guarded_print != s->print)
-			rc = buf_printf(out, "%c%lld",
+		if (s->guarded_print != 0 && s->guarded_print != s->print)
+			buf_printf(out, "%c%lld",
 			    buf_left(out) == 0 ? '{' : ',', (long long)
 			    source_stored_print(b, s->guarded_print));
-	return rc != 0 || buf_left(out) == 0 ? rc : buf_putc(out, '}');
+	if (buf_left(out) > 0)
+		buf_putc(out, '}');
 }
 
-static int
+static void
 take_prints(struct batch *b, const PGresult *res)
 {
-	size_t	*count;
-
 	for (int i = 0; i < PQntuples(res); i++) {
-		const uint64_t	 stored = (uint64_t)db_i64(res, i, "print", 0);
+		const uint64_t stored = (uint64_t)db_i64(res, i, "print", 0);
+		const uint64_t print = (uint64_t)source_stored_print(b, stored);
 
-		count = key_count(b, (uint64_t)source_stored_print(b, stored),
-		    COUNTER);
-		if (count == NULL)
-			return output_fail(b);
-		*count = 1;
+		*key_count(b, print, COUNTER) = 1;
 	}
-	for (struct slot *s = b->slots; s < b->slots + b->nrows; s++) {
-		count = key_count(b, s->guarded_print, COUNTER);
-		if (count == NULL)
-			return output_fail(b);
-		if (*count > 0 && s->guarded_print != s->print)
+	for (struct slot *s = b->slots; s < b->slots + b->nrows; s++)
+		if (*key_count(b, s->guarded_print, COUNTER) > 0 &&
+		    s->guarded_print != s->print)
 			s->former_print = s->guarded_print;
-	}
-	return 0;
 }
 
 int
 chained_cells_match(struct batch *b)
 {
-	struct buf	 prints;
-	PGresult	*res;
-	int		 rc;
+	SCOPED_BUF struct buf prints = { .max = 4 * INPUT_BYTES_MAX };
 
-	buf_init(&prints, 4 * INPUT_BYTES_MAX);
-	rc = list_prints(b, &prints) != 0 ? output_fail(b) : 0;
-	if (rc == 0 && buf_left(&prints) > 0) {
-		res = db_query(b->cli, sql_batch_former_prints, 2,
-		    (const char *[]){ b->job.id, buf_text(&prints) });
-		rc = res != NULL ? take_prints(b, res) : EXIT_CODE_FAILED;
-		PQclear(res);
-	}
-	buf_done(&prints);
-	return rc;
+	list_prints(b, &prints);
+	if (buf_status(&prints) != 0)
+		return output_fail(b);
+	if (buf_left(&prints) == 0)
+		return 0;
+
+	SCOPED_ROWS PGresult *res = db_query(b->cli, sql_batch_former_prints, 2,
+	    (const char *[]){ b->job.id, buf_text(&prints) });
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	take_prints(b, res);
+	return 0;
 }

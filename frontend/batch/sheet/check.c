@@ -8,10 +8,13 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/sheet/doubts.h"
+#include "frontend/lib/command/json_text.h"
 
 enum { TOTALS_SHOWN = 5, UNIT_MAX = 24, UNIT_ROWS = 5, PATH_TEXT_MAX = 1024 };
 
@@ -37,19 +40,13 @@ struct check {
 struct check *
 check_new(struct batch *b)
 {
-	struct check	*c = mem_alloc(sizeof(*c));
+	struct check *c = mem_alloc(sizeof(*c));
 
-	if (c == NULL)
-		return NULL;
 	c->batch = b;
 	for (size_t i = 0; b->match.redo[i] != NULL; i++) {
 		c->redo[i].len = strlen(b->match.redo[i]) + 1;
-		if ((c->redo[i].names = mem_strdup(b->match.redo[i])) == NULL ||
-		    (c->redo[i].is_found = mem_array(c->redo[i].len,
-		    sizeof(bool))) == NULL) {
-			(void)check_end(c, true);
-			return NULL;
-		}
+		c->redo[i].names = mem_strdup(b->match.redo[i]);
+		c->redo[i].is_found = mem_array(c->redo[i].len, sizeof(bool));
 		for (char *s = c->redo[i].names; s != NULL;)
 			(void)strsep(&s, ",\n");
 	}
@@ -163,11 +160,10 @@ static void
 warn_unattached(struct check *c, const struct row *r, const struct field *f,
     const char *type)
 {
-	const struct batch	*b = c->batch;
-	const char		*instead = prompt_cannot_attach(b, type);
-	char			*name = term_clean(f->name);
-	char			*column = name != NULL ? words_quote(name) :
-				    NULL;
+	const struct batch *b = c->batch;
+	const char *instead = prompt_cannot_attach(b, type);
+	SCOPED_TEXT char *name = term_clean(f->name);
+	SCOPED_TEXT char *column = words_quote(name);
 
 	if (column != NULL && instead == NULL)
 		cli_fail(b->cli, NULL, UNATTACHED "--attach %s attaches it",
@@ -176,54 +172,50 @@ warn_unattached(struct check *c, const struct row *r, const struct field *f,
 		cli_fail(b->cli, NULL, UNATTACHED "--prompt cannot attach that "
 		    "type for this provider%s", b->path, r->line, column,
 		    instead);
-	mem_free(column);
-	mem_free(name);
-	c->warned[c->nwarned] = mem_strdup(f->name);
-	if (c->warned[c->nwarned] != NULL)
-		c->nwarned++;
+	c->warned[c->nwarned++] = mem_strdup(f->name);
 }
 
 static void
 doubt_unattached(const struct batch *b, const struct field *f, const char *type,
     struct slot *s)
 {
-	const char	*others = b->sheet.attach_columns;
-	const char	*instead = prompt_cannot_attach(b, type);
-	const char	*why = "";
-	char		*columns = NULL;
+	const char *others = b->sheet.attach_columns;
+	const char *instead = prompt_cannot_attach(b, type);
+	const char *why = "";
+	char *columns = NULL;
 
 	if (type[0] == '\0')
 		why = "; no such file is beside the sheet or in --files";
 	else if (instead != NULL)
 		why = "; --prompt cannot attach that type for this provider";
 	else
-		columns = mem_printf("%s%s%s", others != NULL ? others : "",
-		    others != NULL ? "," : "", f->name);
+		columns = mem_printf("%s%s%s", text_or_empty(others),
+		    text_if(others != NULL, ","), f->name);
 	doubts_note(s, DOUBT_PATH, mem_printf("%.80s \"%.200s\": the name "
 	    "would be sent in place of the file%s%s", f->name, f->text, why,
-	    instead != NULL && type[0] != '\0' ? instead : ""), columns);
+	    text_if(type[0] != '\0', text_or_empty(instead))), columns);
 }
 
 void
 check_columns(struct check *c, const struct row *r, struct slot *s,
     bool has_files)
 {
-	struct batch	*b = c->batch;
+	struct batch *b = c->batch;
 
 	for (size_t i = 0; i < r->count; i++) {
-		const struct field	*f = &r->fields[i];
+		const struct field *f = &r->fields[i];
 		/* Beside an attachment, a bare path may be its caption. */
-		const bool		 is_alone = f->text[0] == '@' ||
-					    !has_files;
-		const bool		 is_sent_instead = is_alone &&
-					    f->use == FIELD_SENT &&
-					    is_path(f->text);
-		const char		*type;
+		const bool is_alone = f->text[0] == '@' || !has_files;
+		const bool is_sent_instead = is_alone && f->use == FIELD_SENT &&
+		    is_path(f->text);
 
-		if (is_sent_instead ? b->sheet.has_paths_as_text :
-		    was_warned(c, f->name))
+		if (is_sent_instead && b->sheet.has_paths_as_text)
 			continue;
-		type = find_unattached(b, r, f);
+		if (!is_sent_instead && was_warned(c, f->name))
+			continue;
+
+		const char *type = find_unattached(b, r, f);
+
 		if (type == NULL)
 			continue;
 		if (is_sent_instead)
@@ -314,15 +306,15 @@ check_units(struct check *c, const struct row *r)
 size_t
 check_end(struct check *c, bool is_quiet)
 {
-	size_t	 missing = 0;
+	size_t missing = 0;
 
-	if (c != NULL && c->units_line > 0 &&
+	if (c->units_line > 0 &&
 	    memchr(c->below_unit, 2, sizeof(c->below_unit)) != NULL)
 		cli_fail(c->batch->cli, NULL, "%s: line %zu: warning: this "
 		    "looks like a row of units; delete it, or it is bought "
 		    "like the others", c->batch->path, c->units_line);
-	for (size_t i = 0; c != NULL && i < REPEATS_MAX; i++) {
-		const char	*names = c->redo[i].names;
+	for (size_t i = 0; i < REPEATS_MAX; i++) {
+		const char *names = c->redo[i].names;
 
 		for (size_t at = 0; !is_quiet && !c->redo[i].is_whole &&
 		    at < c->redo[i].len; at += strlen(names + at) + 1) {
@@ -336,7 +328,7 @@ check_end(struct check *c, bool is_quiet)
 		mem_free(c->redo[i].names);
 		mem_free(c->redo[i].is_found);
 	}
-	while (c != NULL && c->nwarned > 0)
+	while (c->nwarned > 0)
 		mem_free(c->warned[--c->nwarned]);
 	mem_free(c);
 	return missing;
@@ -352,21 +344,19 @@ ends_with(const char *text, const char *end)
 int
 check_endpoint(const struct batch *b)
 {
-	const struct jtext	 url = jtext_child(jtext_of(&b->request.rules),
-				    "url");
-	char			*path = NULL;
-	bool			 is_other;
+	const struct jtext url =
+	    jtext_child(jtext_of(&b->request.rules), "url");
 
-	if (b->sheet.endpoint[0] == '\0' || url.at == NULL ||
-	    jtext_dup_text(url, &path) != 0)
+	if (b->sheet.endpoint[0] == '\0' || url.at == NULL)
 		return 0;
-	is_other = !ends_with(path, b->sheet.endpoint) &&
-	    !ends_with(b->sheet.endpoint, path);
-	if (is_other)
-		cli_fail(b->cli, "name a kind for that API; nothing was bought",
-		    "%s: line %u: the requests are for %s, but the kind %s "
-		    "sends to %s", b->path, b->slots[0].line, b->sheet.endpoint,
-		    b->kind, path);
-	mem_free(path);
-	return is_other ? EXIT_CODE_FAILED : 0;
+
+	SCOPED_TEXT char *path = json_text_dup(url);
+
+	if (ends_with(path, b->sheet.endpoint) ||
+	    ends_with(b->sheet.endpoint, path))
+		return 0;
+	cli_fail(b->cli, "name a kind for that API; nothing was bought",
+	    "%s: line %u: the requests are for %s, but the kind %s sends to %s",
+	    b->path, b->slots[0].line, b->sheet.endpoint, b->kind, path);
+	return EXIT_CODE_FAILED;
 }

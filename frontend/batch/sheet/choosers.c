@@ -12,11 +12,14 @@
 #include <stdcountof.h>
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
 #include "common/scope.h"
 #include "common/text.h"
 #include "frontend/batch/batch.h"
 #include "frontend/instance/instance.h"
 #include "frontend/lib/advice/again.h"
+#include "frontend/lib/command/json_text.h"
 #include "frontend/lib/opts/opts.h"
 
 /* A marker is these two characters of private use around a column's name. */
@@ -186,10 +189,8 @@ find_voice(struct jtext object, int depth, struct jtext *ret_value)
 		return NULL;
 	jtext_iter_init(&it, object);
 	while (jtext_iter_next(&it, &key, &value)) {
-		SCOPED_TEXT char *name = NULL;
+		SCOPED_TEXT char *name = json_text_dup(key);
 
-		if (jtext_dup_text(key, &name) != 0)
-			continue;
 		if (jtext_type(value) == JTEXT_STRING &&
 		    fill_is_listed("voice,voice_id,voiceName", name)) {
 			*ret_value = value;
@@ -330,8 +331,10 @@ advise_settings(const struct batch *b, const struct column *model,
 	/* An input's model must not contradict that of the command. */
 	if (model->line != 0 && !is_model_a_voice(b) && b->model != NULL) {
 		change.dropped = "--model";
-		change.replaced = b->real != NULL ? b->model : NULL;
-		change.by = b->real != NULL ? b->real->provider : NULL;
+		if (b->real != NULL) {
+			change.replaced = b->model;
+			change.by = b->real->provider;
+		}
 	}
 	again_print(stderr, &change);
 }
@@ -359,9 +362,8 @@ make_template(struct batch *b, const struct column *chooser, char *const *words,
 	struct choosers *all = b->request.choosers;
 	const char *kind = b->real != NULL ? b->real->provider : b->kind;
 	SCOPED_TEXT char *model = mem_printf("{{%s}}", chooser->name);
-	SCOPED_BUF struct buf settings = {};
+	SCOPED_BUF struct buf settings = { .max = ADVICE_MAX };
 
-	buf_init(&settings, ADVICE_MAX);
 	if (buf_left(input) == 0 || strstr(buf_text(input), "{{") != NULL ||
 	    b->job.is_half_price || buf_left(&b->prompt.schema) > 0 ||
 	    (b->prompt.text != NULL && all->has_files))
@@ -369,12 +371,16 @@ make_template(struct batch *b, const struct column *chooser, char *const *words,
 	if (settings_put(b, (const char *const *)words, &settings) != 0 ||
 	    settings_apply(b, &settings, &all->markers, input) != 0)
 		return false;
-	buf_printf(out, "{\"steps\":{\"row\":{\"kind\":\"%s\",\"model\":",
-	    kind);
-	(void)text_put_json(out, model, strlen(model));
-	buf_puts(out, ",\"input\":");
+	jout_object(out, NULL);
+	jout_object(out, "steps");
+	jout_object(out, "row");
+	jout_string(out, "kind", kind);
+	jout_string(out, "model", model);
+	jout_raw(out, "input", "");
 	put_placeholders(buf_text(input), out);
-	buf_puts(out, "}}}");
+	jout_end_object(out);
+	jout_end_object(out);
+	jout_end_object(out);
 	return buf_status(out) == 0;
 }
 
@@ -385,10 +391,10 @@ print_heading(const struct batch *b)
 	const bool buys_now = opts_find("yes") != NULL &&
 	    opts_find("dry-run") == NULL;
 
-	(void)fputs(b->job.id[0] != '\0' || buys_now ? "  To buy each row as "
-	    "it says, which buys this batch's finished rows again:\n" :
-	    "  To buy each row as it says, use this command instead:\n",
-	    stderr);
+	(void)fprintf(stderr, "  To buy each row as it says, %s:\n",
+	    b->job.id[0] != '\0' || buys_now ?
+	    "which buys this batch's finished rows again" :
+	    "use this command instead");
 }
 
 static void
@@ -437,8 +443,8 @@ warn_of_steps(const struct batch *b)
 		print_warning(b, c, role);
 		(void)fprintf(stderr, "  Write \"{{%s}}\" into the step that "
 		    "it is for, as its \"model\"%s.\n", name,
-		    role == ROLE_VOICE ?
-		    " at ElevenLabs, and elsewhere in its input" : "");
+		    text_if(role == ROLE_VOICE,
+		    " at ElevenLabs, and elsewhere in its input"));
 	}
 }
 
@@ -463,8 +469,7 @@ choosers_warn(struct batch *b)
 	if (PQntuples(kind) == 0)
 		return;
 
-	const char *usual = b->model != NULL ? b->model :
-	    db_text(kind, 0, "model");
+	const char *usual = text_or(b->model, db_text(kind, 0, "model"));
 
 	buf_init(&input, ADVICE_MAX);
 	if (!build_input(b, &all->markers, &input))

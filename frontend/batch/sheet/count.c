@@ -14,6 +14,8 @@
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 
 enum { ROWS_MAX = 1000000, SHOW_ROWS = 10000, FIRST_MS = 1000, SHOW_MS = 3000 };
 
@@ -42,13 +44,12 @@ count_lines(FILE *file)
 static size_t
 count_objects(struct count *c, FILE *file)
 {
-	char	*line = NULL;
-	size_t	 cap = 0, rows = 0;
+	SCOPED_LINE char *line = NULL;
+	size_t cap = 0, rows = 0;
 
 	while (rows <= ROWS_MAX && getline(&line, &cap, file) > 0)
 		if (*decode_trim(line) != '\0')
 			count_show(c, "counted", ++rows);
-	free(line);
 	return rows;
 }
 
@@ -56,14 +57,17 @@ count_objects(struct count *c, FILE *file)
 static size_t
 count_sheet(struct count *c, FILE *file)
 {
-	struct sheet	 s;
-	size_t		 rows = 0;
-	int		 rc = sheet_rows_open(c->batch, &s, file);
+	struct sheet s;
+	size_t rows = 0;
 
-	while (rc == 0 && rows <= ROWS_MAX &&
-	    ((rc = sheet_next(&s)) == 1 || rc == PO_ERANGE)) {
-		count_show(c, "counted", ++rows);
-		rc = 0;
+	if (sheet_rows_open(c->batch, &s, file) == 0) {
+		while (rows <= ROWS_MAX) {
+			const int rc = sheet_next(&s);
+
+			if (rc != 1 && rc != PO_ERANGE)
+				break;
+			count_show(c, "counted", ++rows);
+		}
 	}
 	sheet_close(&s);
 	return rows;
@@ -73,9 +77,15 @@ count_sheet(struct count *c, FILE *file)
 static FILE *
 reopen(FILE *file)
 {
-	int	 fd = fflush(file) == 0 ?
-		    fcntl(fileno(file), F_DUPFD_CLOEXEC, 0) : -1;
-	FILE	*copy = fd != -1 ? fdopen(fd, "r") : NULL;
+	if (fflush(file) != 0)
+		return NULL;
+
+	int fd = fcntl(fileno(file), F_DUPFD_CLOEXEC, 0);
+
+	if (fd == -1)
+		return NULL;
+
+	FILE *copy = fdopen(fd, "r");
 
 	if (copy == NULL)
 		fd_close(&fd);

@@ -6,8 +6,11 @@
  */
 #include "frontend/batch/sheet/doubts.h"
 
+#include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/batch/sheet/missing_files.h"
 #include "frontend/lib/advice/again.h"
 #include "sql/queries.h"
@@ -50,39 +53,46 @@ doubts_note(struct slot *s, enum doubt doubt, char *remark, char *remedy)
 	s->remedy = remedy;
 }
 
-int
+void
 doubts_put(const struct batch *b, size_t row, struct buf *out)
 {
-	const struct slot	*s = &b->slots[row];
-	const bool		 is_doubtful = s->doubt != DOUBT_NONE;
+	const struct slot *s = &b->slots[row];
+	const bool is_doubtful = s->doubt != DOUBT_NONE;
 
 	if (!is_doubtful && !(s->is_skipped && s->source.is_hidden))
-		return 0;
-	return buf_printf(out, "%s\"retried\":[%s%snull],",
-	    is_doubtful ? "\"doubt\":true," : "",
-	    b->is_retry ? "\"FAILED\",\"CANCELED\"," : "",
-	    b->retries_parked ? "\"OUTCOME_UNKNOWN\"," : "");
+		return;
+	if (is_doubtful)
+		jout_bool(out, "doubt", true);
+	jout_array(out, "retried");
+	if (b->is_retry) {
+		jout_string(out, NULL, "FAILED");
+		jout_string(out, NULL, "CANCELED");
+	}
+	if (b->retries_parked)
+		jout_string(out, NULL, "OUTCOME_UNKNOWN");
+	jout_string(out, NULL, NULL);
+	jout_end_array(out);
 }
 
 int
 doubts_find(struct batch *b, const char *const *params)
 {
-	struct batch_sheet	*sheet = &b->sheet;
-	PGresult		*res;
+	struct batch_sheet *sheet = &b->sheet;
 
 	if (sheet->ndoubtful > DOUBTS_SHOWN)
 		return 0;
-	res = db_query(b->cli, sql_batch_doubts, 5, params);
+
+	SCOPED_ROWS PGresult *res =
+	    db_query(b->cli, sql_batch_doubts, 5, params);
+
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	for (int i = 0; i < PQntuples(res); i++) {
-		const struct slot	*s = rows_find(b,
-					    db_i64(res, i, "line", 0));
+		const struct slot *s = rows_find(b, db_i64(res, i, "line", 0));
 
 		if (s != NULL && sheet->ndoubtful <= DOUBTS_SHOWN)
 			sheet->doubtful[sheet->ndoubtful++] = s;
 	}
-	PQclear(res);
 	return 0;
 }
 
@@ -90,18 +100,19 @@ doubts_find(struct batch *b, const char *const *params)
 static const char *
 print_rows(const struct batch *b, enum doubt doubt)
 {
-	const char	*remedy = NULL;
+	const char *remedy = NULL;
 
 	for (size_t i = 0; i < b->sheet.ndoubtful && i < DOUBTS_SHOWN; i++) {
-		const struct slot	*s = b->sheet.doubtful[i];
-		char			*remark;
+		const struct slot *s = b->sheet.doubtful[i];
 
 		if (s->doubt != doubt)
 			continue;
-		remark = s->remark != NULL ? term_clean(s->remark) : NULL;
+
+		SCOPED_TEXT char *remark =
+		    term_clean(text_or(s->remark, advice[doubt].cause));
+
 		cli_fail(b->cli, NULL, "%s: line %u: %s", b->path, s->line,
-		    remark != NULL ? remark : advice[doubt].cause);
-		mem_free(remark);
+		    remark);
 		if (remedy == NULL)
 			remedy = s->remedy;
 	}
@@ -111,23 +122,21 @@ print_rows(const struct batch *b, enum doubt doubt)
 int
 doubts_admit(const struct batch *b)
 {
-	enum doubt	 doubt;
-	const char	*remedy;
-	bool		 lacks_file;
-
 	if (b->sheet.ndoubtful == 0)
 		return 0;
-	doubt = b->sheet.doubtful[0]->doubt;
-	remedy = print_rows(b, doubt);
-	cli_fail(b->cli, NULL, "%snothing was bought",
-	    b->sheet.ndoubtful > DOUBTS_SHOWN ? "there are more such rows; " :
-	    "");
-	lacks_file = doubt == DOUBT_CHAINED || doubt == DOUBT_MISSING;
+
+	const enum doubt doubt = b->sheet.doubtful[0]->doubt;
+	const char *remedy = print_rows(b, doubt);
+	const bool lacks_file = doubt == DOUBT_CHAINED ||
+	    doubt == DOUBT_MISSING;
+
+	cli_fail(b->cli, NULL, "%snothing was bought", text_if(
+	    b->sheet.ndoubtful > DOUBTS_SHOWN, "there are more such rows; "));
 	if (lacks_file)
 		missing_files_offer_ignore(b);
 	for (int i = 0; i < 2; i++) {
-		struct again	 way = { .option = advice[doubt].ways[i].option,
-				    .is_whole = true, .may_ask = true };
+		struct again way = { .option = advice[doubt].ways[i].option,
+		    .is_whole = true, .may_ask = true };
 
 		if (!advice[doubt].ways[i].has_value)
 			way.value = remedy;

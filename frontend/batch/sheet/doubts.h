@@ -12,8 +12,8 @@
  * Both may be NULL.
  */
 void	doubts_note(struct slot *, enum doubt, char *remark, char *remedy);
-/* Appends the members that a row needs, if any; 0 or PO_ENOMEM. */
-int	doubts_put(const struct batch *, size_t row, struct buf *out);
+/* Appends the members that a row needs, if any. */
+void	doubts_put(const struct batch *, size_t row, struct buf *out);
 /* Finds the doubtful rows that would be bought; params are batch_add()'s. */
 int	doubts_find(struct batch *, const char *const *params);
 /* Refuses the start if there are any; 0 or an exit code. */

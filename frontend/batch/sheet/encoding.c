@@ -13,9 +13,9 @@
 int
 encoding_check(const struct batch *b)
 {
-	return b->sheet.encoding == NULL ||
-	    decode_has_encoding(b->sheet.encoding) ? 0 :
-	    cli_usage(b->cli, "--encoding: there is no such encoding; try "
+	if (b->sheet.encoding == NULL || decode_has_encoding(b->sheet.encoding))
+		return 0;
+	return cli_usage(b->cli, "--encoding: there is no such encoding; try "
 	    EXAMPLES);
 }
 

@@ -8,11 +8,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/lib/advice/again.h"
+#include "frontend/lib/command/json_text.h"
 
 enum { PATH_ROWS = 20 };	/* in which local paths are looked for */
 
@@ -68,30 +71,31 @@ is_caption(const struct batch *b, size_t column, const struct row *r)
 static bool
 is_local(struct mending *m, struct jtext v, const char *member)
 {
-	struct buf	 filled;
-	char		*text = NULL;
-	bool		 is_found = false;
+	SCOPED_BUF struct buf filled = { .max = INPUT_BYTES_MAX };
 
-	buf_init(&filled, INPUT_BYTES_MAX);
-	if (v.len < PATH_MAX && !fill_is_required(member) && member[0] != '$' &&
-	    strcasestr(member, "name") == NULL &&
-	    (m->is_refused || memmem(v.at, v.len, "{{", 2) != NULL) &&
-	    fnmatch(FILE_MEMBER, member, FNM_EXTMATCH | FNM_CASEFOLD) == 0 &&
-	    fill_template(m->batch, m->row, v, &filled) == 0 &&
-	    jtext_type(jtext_of(&filled)) == JTEXT_STRING &&
-	    jtext_dup_text(jtext_of(&filled), &text) == 0 &&
-	    attach_is_media_path(text)) {
-		const char	*path = text + (text[0] == '@');
+	if (v.len >= PATH_MAX || fill_is_required(member) || member[0] == '$' ||
+	    strcasestr(member, "name") != NULL)
+		return false;
+	if (!m->is_refused && memmem(v.at, v.len, "{{", 2) == NULL)
+		return false;
+	if (fnmatch(FILE_MEMBER, member, FNM_EXTMATCH | FNM_CASEFOLD) != 0)
+		return false;
+	if (fill_template(m->batch, m->row, v, &filled) != 0 ||
+	    jtext_type(jtext_of(&filled)) != JTEXT_STRING)
+		return false;
 
-		is_found = attach_type(&m->batch->request.attachments,
-		    path) != NULL;
-		if (!is_found && path[0] != '/' && access(path, R_OK) == 0)
-			is_found = m->needs_cwd = true;
-		is_found |= text[0] == '@';
+	SCOPED_TEXT char *text = json_text_dup(jtext_of(&filled));
+	const char *path = text + (text[0] == '@');
+
+	if (!attach_is_media_path(text))
+		return false;
+	if (attach_type(&m->batch->request.attachments, path) != NULL)
+		return true;
+	if (path[0] != '/' && access(path, R_OK) == 0) {
+		m->needs_cwd = true;
+		return true;
 	}
-	mem_free(text);
-	buf_done(&filled);
-	return is_found;
+	return text[0] == '@';
 }
 
 /* "{{photo}}" alone is attached by the rules for cells. */
@@ -102,108 +106,114 @@ is_one_cell(struct jtext v)
 	    memmem(v.at, v.len, "}}", 2) == v.at + v.len - 3;
 }
 
-static int
+/* Copies a value.  The recursion is bounded by JTEXT_DEPTH. */
+static void
 mend(struct mending *m, struct jtext v, const char *member, struct buf *out)
 {
-	const char		*done = v.at;
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
-	int			 rc = 0;
+	const char *done = v.at;
+	struct jtext_iter it;
+	struct jtext key, value;
 
 	if (jtext_type(v) == JTEXT_STRING && !is_one_cell(v) &&
 	    is_local(m, v, member)) {
-		const int	 skipped = v.at[1] == '@' ? 2 : 1;
+		const int skipped = v.at[1] == '@' ? 2 : 1;
 
 		m->count++;
-		return buf_printf(out, "{\"$file\":\"%.*s}",
-		    (int)v.len - skipped, v.at + skipped);
+		buf_printf(out, "{\"$file\":\"%.*s}", (int)v.len - skipped,
+		    v.at + skipped);
+		return;
 	}
-	if (jtext_type(v) != JTEXT_OBJECT && jtext_type(v) != JTEXT_ARRAY)
-		return buf_put(out, v.at, v.len);
+	if (jtext_type(v) != JTEXT_OBJECT && jtext_type(v) != JTEXT_ARRAY) {
+		buf_put(out, v.at, v.len);
+		return;
+	}
 	jtext_iter_init(&it, v);
-	while (rc == 0 && jtext_iter_next(&it, &key, &value)) {
-		char	*name = NULL;
+	while (buf_status(out) == 0 && jtext_iter_next(&it, &key, &value)) {
+		SCOPED_TEXT char *name = NULL;
 
-		if ((rc = buf_put(out, done, (size_t)(value.at - done))) == 0 &&
-		    (!it.is_object || (rc = jtext_dup_text(key, &name)) == 0))
-			rc = mend(m, value, name != NULL ? name : member, out);
-		mem_free(name);
+		if (it.is_object)
+			name = json_text_dup(key);
+		buf_put(out, done, (size_t)(value.at - done));
+		mend(m, value, text_or(name, member), out);
 		done = value.at + value.len;
 	}
-	return rc != 0 ? rc : buf_put(out, done, (size_t)(v.at + v.len - done));
+	buf_put(out, done, (size_t)(v.at + v.len - done));
 }
 
 /* Writes the corrected value of a --set or of --template. */
 static int
 mend_option(struct mending *m, const struct arg *a, struct buf *out)
 {
-	const size_t	 len = strcspn(a->value, "=");
-	const char	*value = a->value + len + (a->value[len] == '=');
-	char		 name[128];
-	struct buf	 json;
-	int		 rc;
+	if (opts_is(a, "template")) {
+		mend(m, jtext_of(&m->batch->request.template), "", out);
+		return buf_status(out);
+	}
 
-	if (opts_is(a, "template"))
-		return mend(m, jtext_of(&m->batch->request.template), "", out);
-	(void)snprintf(name, sizeof(name), ".%.*s", (int)len, a->value);
-	buf_init(&json, INPUT_BYTES_MAX);
-	if ((rc = jtext_clean(value, strlen(value), &json)) == PO_EINVAL) {
+	const size_t len = strcspn(a->value, "=");
+	const char *value = a->value + len + (a->value[len] == '=');
+	SCOPED_BUF struct buf json = { .max = INPUT_BYTES_MAX };
+	int rc = jtext_clean(value, strlen(value), &json);
+	char name[128];
+
+	if (rc == PO_EINVAL) {
 		buf_reset(&json);
 		rc = text_put_json(&json, value, strlen(value));
 	}
-	if (rc == 0 && (rc = buf_printf(out, "%s=", name + 1)) == 0)
-		rc = mend(m, jtext_of(&json), strrchr(name, '.') + 1, out);
-	buf_done(&json);
-	return rc;
+	if (rc != 0)
+		return rc;
+	(void)snprintf(name, sizeof(name), ".%.*s", (int)len, a->value);
+	buf_printf(out, "%s=", name + 1);
+	mend(m, jtext_of(&json), strrchr(name, '.') + 1, out);
+	return buf_status(out);
 }
 
 static void
 print_mended(const struct mending *m, struct arg *mended)
 {
-	struct arg	*typed = opts_line.args;
-	char		 cwd[PATH_MAX];
-	const bool	 adds_files = m->needs_cwd && !opts_find("files") &&
-			    getcwd(cwd, sizeof(cwd)) != NULL;
+	struct arg *typed = opts_line.args;
+	char cwd[PATH_MAX];
+	struct again change = { .is_whole = m->is_refused };
 
+	if (m->needs_cwd && opts_find("files") == NULL &&
+	    getcwd(cwd, sizeof(cwd)) != NULL) {
+		change.option = "--files";
+		change.value = cwd;
+	}
 	cli_fail(m->batch->cli, NULL, "%s: line %zu: %s\n  To attach the file:",
 	    m->batch->path, m->row->line, m->is_refused ? "the request has the "
 	    "path of a local file, which the provider cannot read; nothing was "
 	    "bought" : "warning: the request has the path of a local file, "
 	    "which is sent as text");
 	opts_line.args = mended;
-	again_print(stderr, &(struct again){ .is_whole = m->is_refused,
-	    .option = adds_files ? "--files" : NULL,
-	    .value = adds_files ? cwd : NULL });
+	again_print(stderr, &change);
 	opts_line.args = typed;
 }
 
 bool
 inputs_report_paths(struct batch *b, struct row *r, bool is_refused)
 {
-	struct mending	 m = { b, r, is_refused, false, 0 };
-	struct arg	*args = mem_array(opts_line.count, sizeof(*args));
-	char		**values = mem_array(opts_line.count, sizeof(*values));
-	struct buf	 out;
+	struct mending m = { b, r, is_refused, false, 0 };
+	struct arg *args = mem_array(opts_line.count, sizeof(*args));
+	char **values = mem_array(opts_line.count, sizeof(*values));
 
-	for (size_t i = 0; args && values && i < opts_line.count; i++) {
-		const size_t	 before = m.count;
-		struct arg	*a = &args[i];
+	for (size_t i = 0; i < opts_line.count; i++) {
+		const size_t before = m.count;
+		struct arg *a = &args[i];
+		SCOPED_BUF struct buf out = { .max = INPUT_BYTES_MAX };
 
 		*a = opts_line.args[i];
-		buf_init(&out, INPUT_BYTES_MAX);
-		if (opts_is(a, "set|template") &&
-		    mend_option(&m, a, &out) == 0 && m.count > before &&
-		    (values[i] = buf_steal(&out, NULL)) != NULL) {
-			a->word = opts_is(a, "set") ? "--set" : "--template";
-			a->value = values[i];
-			a->is_split = true;
-			a->is_stored = false;
-		}
-		buf_done(&out);
+		if (!opts_is(a, "set|template"))
+			continue;
+		if (mend_option(&m, a, &out) != 0 || m.count == before)
+			continue;
+		a->word = opts_is(a, "set") ? "--set" : "--template";
+		a->value = values[i] = buf_steal(&out, NULL);
+		a->is_split = true;
+		a->is_stored = false;
 	}
 	if (m.count > 0)
 		print_mended(&m, args);
-	for (size_t i = 0; values != NULL && i < opts_line.count; i++)
+	for (size_t i = 0; i < opts_line.count; i++)
 		mem_free(values[i]);
 	mem_free(values);
 	mem_free(args);
@@ -214,29 +224,31 @@ inputs_report_paths(struct batch *b, struct row *r, bool is_refused)
 static bool
 report_prompt_path(struct batch *b, struct row *r)
 {
-	char		*copy = b->prompt.text != NULL ?
-			    mem_strdup(b->prompt.text) : NULL;
-	char		*rest = copy, *word = NULL, *shown = NULL;
-	struct buf	 path;
+	if (b->prompt.text == NULL)
+		return false;
 
-	buf_init(&path, PATH_MAX);
-	while (shown == NULL && (word = strsep(&rest, " \t\n")) != NULL) {
-		buf_reset(&path);
+	SCOPED_TEXT char *copy = mem_strdup(b->prompt.text);
+
+	for (char *rest = copy, *word; (word = strsep(&rest, " \t\n"));) {
+		SCOPED_BUF struct buf path = { .max = PATH_MAX };
+
 		word += word[0] == '@';
-		if (strstr(word, "{{") != NULL && attach_is_media_path(word) &&
-		    fill_prompt(b, r, word, &path) == 0 &&
-		    attach_type(&b->request.attachments,
-		    buf_text(&path)) != NULL &&
-		    (shown = term_clean(word)) != NULL)
-			cli_fail(b->cli, NULL, "warning: %s in the prompt is "
-			    "sent as text; to send those files, write their "
-			    "paths in a column, and name it in --attach",
-			    shown);
+		if (strstr(word, "{{") == NULL || !attach_is_media_path(word))
+			continue;
+		if (fill_prompt(b, r, word, &path) != 0)
+			continue;
+		if (attach_type(&b->request.attachments,
+		    buf_text(&path)) == NULL)
+			continue;
+
+		SCOPED_TEXT char *shown = term_clean(word);
+
+		cli_fail(b->cli, NULL, "warning: %s in the prompt is sent as "
+		    "text; to send those files, write their paths in a column, "
+		    "and name it in --attach", shown);
+		return true;
 	}
-	buf_done(&path);
-	mem_free(copy);
-	mem_free(shown);
-	return word != NULL;
+	return false;
 }
 
 void
@@ -278,19 +290,17 @@ lacks_files(const struct batch *b, size_t column)
 void
 inputs_warn(const struct batch *b)
 {
-	const struct xlsx_report	*report = &b->sheet.report;
+	const struct xlsx_report *report = &b->sheet.report;
 
 	for (size_t i = 0; i < b->sheet.ncolumns; i++) {
-		const struct column_facts	*facts = &b->sheet.facts[i];
-		char				*name = term_clean(
-						    b->sheet.columns[i]);
+		const struct column_facts *facts = &b->sheet.facts[i];
+		SCOPED_TEXT char *name = term_clean(b->sheet.columns[i]);
 
-		if (name != NULL && !facts->has_value &&
-		    (facts->is_used || lacks_files(b, i)))
+		if (!facts->has_value && (facts->is_used || lacks_files(b, i)))
 			cli_fail(b->cli, NULL, "%s: warning: the request uses "
 			    "the column \"%s\", which is empty in all rows",
 			    b->path, name);
-		if (name != NULL && facts->has_caption &&
+		if (facts->has_caption &&
 		    !fill_is_listed(b->sheet.ignored_columns,
 		    b->sheet.columns[i]))
 			cli_fail(b->cli, NULL, "%s: line %u: warning: the "
@@ -298,40 +308,36 @@ inputs_warn(const struct batch *b)
 			    "their captions; to send the addresses, write them "
 			    "in the cells", b->path, report->links[i].top,
 			    name);
-		mem_free(name);
 	}
 }
 
 int
 inputs_admit(const struct batch *b, int64_t new_tasks)
 {
-	struct buf	 others;
-	char		*name = NULL;
-	bool		 has_empty = false;
+	SCOPED_BUF struct buf others = { .max = INPUT_BYTES_MAX };
+	SCOPED_TEXT char *empty = NULL;
+	struct again change = { .dropped = "--attach", .is_whole = true };
 
-	buf_init(&others, INPUT_BYTES_MAX);
-	for (size_t i = 0; new_tasks > 0 && i < b->sheet.ncolumns; i++)
-		if (lacks_files(b, i) && !has_empty) {
-			has_empty = true;
-			name = term_clean(b->sheet.columns[i]);
-		} else if (b->sheet.facts[i].has_value &&
-		    fill_is_listed(b->sheet.attach_columns,
-		    b->sheet.columns[i]))
-			(void)buf_printf(&others, "%s%s",
-			    buf_left(&others) > 0 ? "," : "",
-			    b->sheet.columns[i]);
-	if (has_empty) {
-		cli_fail(b->cli, NULL, "--attach: the column \"%s\" names no "
-		    "file in any row, so nothing was bought\n  Save the files "
-		    "beside %s, and write their names in that column.\n  Or, "
-		    "to buy the rows without them:", name != NULL ? name : "",
-		    b->path);
-		again_print(stderr, &(struct again){ .dropped = "--attach",
-		    .option = buf_left(&others) > 0 ? "--attach" : NULL,
-		    .value = buf_left(&others) > 0 ? buf_text(&others) : NULL,
-		    .is_whole = true });
+	for (size_t i = 0; new_tasks > 0 && i < b->sheet.ncolumns; i++) {
+		const char *name = b->sheet.columns[i];
+
+		if (lacks_files(b, i) && empty == NULL)
+			empty = term_clean(name);
+		else if (b->sheet.facts[i].has_value &&
+		    fill_is_listed(b->sheet.attach_columns, name))
+			buf_printf(&others, "%s%s",
+			    text_if(buf_left(&others) > 0, ","), name);
 	}
-	mem_free(name);
-	buf_done(&others);
-	return has_empty ? EXIT_CODE_FAILED : 0;
+	if (empty == NULL)
+		return 0;
+	cli_fail(b->cli, NULL, "--attach: the column \"%s\" names no file in "
+	    "any row, so nothing was bought\n  Save the files beside %s, and "
+	    "write their names in that column.\n  Or, to buy the rows without "
+	    "them:", empty, b->path);
+	if (buf_left(&others) > 0) {
+		change.option = "--attach";
+		change.value = buf_text(&others);
+	}
+	again_print(stderr, &change);
+	return EXIT_CODE_FAILED;
 }

@@ -10,7 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/batch/sheet/doubts.h"
 #include "frontend/batch/sheet/inputs.h"
 #include "frontend/lib/advice/again.h"
@@ -68,10 +70,8 @@ is_declared(const struct batch *b, const struct field *f)
 static void
 suspect(struct batch *b, struct slot *s, const struct field *f, size_t column)
 {
-	struct suspect	*cell = mem_alloc(sizeof(*cell));
+	struct suspect *cell = mem_alloc(sizeof(*cell));
 
-	if (cell == NULL)
-		return;
 	*cell = (struct suspect){ .row = (size_t)(s - b->slots),
 	    .column = column, .next = b->sheet.suspects,
 	    .remark = mem_printf("%.80s \"%.200s\": no such file is beside the "
@@ -85,14 +85,14 @@ missing_files_note_row(struct batch *b, const struct row *r, struct slot *s,
     bool is_built)
 {
 	for (const struct field *f = r->fields; f < r->fields + r->count; f++) {
-		const bool		 is_attached = f->use == FIELD_ATTACHED;
-		size_t			 column;
-		struct column_facts	*facts;
+		const bool is_attached = f->use == FIELD_ATTACHED;
 
 		if ((!is_attached && !may_name_file(b, f)) || is_declared(b, f))
 			continue;
-		column = inputs_column_of(b, r, f);
-		facts = &b->sheet.facts[column];
+
+		const size_t column = inputs_column_of(b, r, f);
+		struct column_facts *facts = &b->sheet.facts[column];
+
 		facts->is_unnamed = is_unnamed(b, r, f);
 		if (!is_attached)
 			suspect(b, s, f, column);
@@ -138,26 +138,23 @@ static char *
 list_columns(const struct batch *b, const char *given,
     bool (*is_wanted)(const struct column_facts *))
 {
-	struct buf	 list;
-	bool		 has_new = false;
-	int		 rc;
+	SCOPED_BUF struct buf list = { .max = INPUT_BYTES_MAX };
+	bool has_new = false;
 
-	buf_init(&list, INPUT_BYTES_MAX);
-	rc = buf_puts(&list, given != NULL ? given : "");
-	for (size_t i = 0; rc == 0 && i < b->sheet.ncolumns; i++) {
-		const char	*name = b->sheet.columns[i];
+	buf_puts(&list, text_or_empty(given));
+	for (size_t i = 0; i < b->sheet.ncolumns; i++) {
+		const char *name = b->sheet.columns[i];
 
 		if (!is_wanted(&b->sheet.facts[i]) || name[0] == '\0' ||
 		    strchr(name, ',') != NULL)
 			continue;
-		rc = buf_printf(&list, "%s%s", buf_left(&list) > 0 ? "," : "",
+		buf_printf(&list, "%s%s", text_if(buf_left(&list) > 0, ","),
 		    name);
 		has_new = true;
 	}
-	if (rc == 0 && has_new)
-		return buf_steal(&list, NULL);
-	buf_done(&list);
-	return NULL;
+	if (!has_new || buf_status(&list) != 0)
+		return NULL;
+	return buf_steal(&list, NULL);
 }
 
 /* In a batch that has bought rows, the command shows its preview and asks. */
@@ -165,10 +162,10 @@ static void
 offer(const struct batch *b, const char *purpose, const char *option,
     const char *columns)
 {
-	const bool	 is_new = !has_started(b);
+	const bool is_new = !has_started(b);
 
-	(void)fprintf(stderr, "  %s%s:\n", purpose, is_new ? "" : ", which "
-	    "buys again any row that was bought with a file there");
+	(void)fprintf(stderr, "  %s%s:\n", purpose, text_if(!is_new,
+	    ", which buys again any row that was bought with a file there"));
 	again_print(stderr, &(struct again){ .option = option, .value = columns,
 	    .is_whole = is_new, .may_ask = is_new });
 }
@@ -188,13 +185,12 @@ is_unwanted_and_unsent(const struct column_facts *facts)
 void
 missing_files_offer_ignore(const struct batch *b)
 {
-	char	*columns = list_columns(b, b->sheet.ignored_columns,
+	SCOPED_TEXT char *columns = list_columns(b, b->sheet.ignored_columns,
 		    has_started(b) ? is_unwanted_and_unsent : is_unwanted);
 
 	if (columns != NULL && !b->cli->is_json)
 		offer(b, "The prompt does not name that column. To leave out "
 		    "its files", "--ignore", columns);
-	mem_free(columns);
 }
 
 static bool
@@ -212,19 +208,21 @@ is_mixed(const struct column_facts *facts)
 static char *
 show(const char *columns)
 {
-	char	*clean = columns != NULL ? term_clean(columns) : NULL;
-	char	*quoted = clean != NULL ? words_quote(clean) : NULL;
+	if (columns == NULL)
+		return NULL;
 
-	mem_free(clean);
-	return quoted;
+	SCOPED_TEXT char *clean = term_clean(columns);
+
+	return words_quote(clean);
 }
 
 void
 missing_files_offer_text(const struct batch *b)
 {
-	char	*text = list_columns(b, b->sheet.text_columns, may_be_text);
-	char	*mixed = list_columns(b, NULL, is_mixed);
-	char	*shown = show(mixed);
+	SCOPED_TEXT char *text =
+	    list_columns(b, b->sheet.text_columns, may_be_text);
+	SCOPED_TEXT char *mixed = list_columns(b, NULL, is_mixed);
+	SCOPED_TEXT char *shown = show(mixed);
 
 	if (text != NULL && !b->cli->is_json)
 		offer(b, "If that column has text such as handles, to attach "
@@ -232,9 +230,6 @@ missing_files_offer_text(const struct batch *b)
 	if (shown != NULL && !b->cli->is_json)
 		(void)fprintf(stderr, "  --text %s would attach no file of "
 		    "that column, and so changes its other rows too.\n", shown);
-	mem_free(text);
-	mem_free(mixed);
-	mem_free(shown);
 }
 
 static bool
@@ -246,13 +241,11 @@ is_sent_unnamed(const struct column_facts *facts)
 void
 missing_files_warn_unnamed(const struct batch *b)
 {
-	char	*columns = list_columns(b, NULL, is_sent_unnamed);
-	char	*shown = show(columns);
+	SCOPED_TEXT char *columns = list_columns(b, NULL, is_sent_unnamed);
+	SCOPED_TEXT char *shown = show(columns);
 
 	if (shown != NULL && !has_started(b))
 		cli_fail(b->cli, NULL, "%s: the files in the column %s are "
 		    "sent, although the prompt does not name it; --ignore %s "
 		    "leaves them out", b->path, shown, shown);
-	mem_free(columns);
-	mem_free(shown);
 }

@@ -9,7 +9,10 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/sheet/chained_cells.h"
@@ -24,16 +27,17 @@ enum { COLUMNS_TEXT = 400 };
 bool
 reader_complain(struct reader *r, const char *fmt, ...)
 {
-	char	 text[1024], *clean;
-	va_list	 ap;
+	char text[1024];
+	va_list ap;
 
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	clean = term_clean(text);
+
+	SCOPED_TEXT char *clean = term_clean(text);
+
 	cli_fail(r->batch->cli, NULL, "%s: line %zu: %s", r->batch->path,
-	    r->row.line, clean != NULL ? clean : "out of memory");
-	mem_free(clean);
+	    r->row.line, clean);
 	r->errors++;
 	return false;
 }
@@ -42,10 +46,9 @@ reader_complain(struct reader *r, const char *fmt, ...)
 static bool
 name_row(struct reader *r, char name[ROW_NAME_MAX + 1])
 {
-	struct batch	*b = r->batch;
-	const bool	 is_lax = b->sheet.name_column == NULL &&
-			    b->prompt.text != NULL;
-	struct seen	*s;
+	struct batch *b = r->batch;
+	const bool is_lax = b->sheet.name_column == NULL &&
+	    b->prompt.text != NULL;
 
 	key_find_name(b, &r->row, r->body.at != NULL ? r->id_member : "name");
 	if (r->row.name == NULL && b->sheet.name_column != NULL)
@@ -60,66 +63,65 @@ name_row(struct reader *r, char name[ROW_NAME_MAX + 1])
 		    ROW_NAME_MAX);
 	else
 		key_put_name(r->row.name->text, name);
-	if ((s = key_see(b, name, r->row.line)) == NULL)
-		return reader_complain(r, "out of memory");
+
+	struct seen *s = key_see(b, name, r->row.line);
+
 	r->row.repeats_name = ++s->count > 1;
 	if (r->row.repeats_name && is_lax)
 		(void)snprintf(name + strlen(name), 20, " (line %zu)",
 		    r->row.line);
-	return s->count == 1 || is_lax || reader_complain(r,
-	    "the name \"%s\" is "
-	    "already used on line %zu", name, s->line);
+	if (r->row.repeats_name && !is_lax)
+		return reader_complain(r,
+		    "the name \"%s\" is already used on line %zu", name,
+		    s->line);
+	return true;
 }
 
 /* The rows of JSON Lines may each bring new columns. */
-static bool
+static void
 add_columns(struct batch *b, const struct row *row)
 {
 	for (size_t i = 0; i < row->count; i++) {
-		const char	*name = row->fields[i].name;
-		size_t		 n = row->delimiter != '\0' ? i : 0;
+		const char *name = row->fields[i].name;
+		size_t n = row->delimiter != '\0' ? i : 0;
 
 		while (n < b->sheet.ncolumns && strcmp(b->sheet.columns[n],
 		    name) != 0)
 			n++;
 		if (n != b->sheet.ncolumns || n >= ROW_FIELDS_MAX)
 			continue;
-		b->sheet.ncolumns++;
-		b->sheet.columns[n] = mem_strdup(name);
-		if (b->sheet.columns[n] == NULL)
-			return false;
+		b->sheet.columns[b->sheet.ncolumns++] = mem_strdup(name);
 	}
-	return true;
 }
 
 static bool
 keep_cells(struct reader *r)
 {
-	struct batch	*b = r->batch;
-	struct slot	*slots = b->slots;
-	struct buf	*cell = &b->request.filled;
+	struct batch *b = r->batch;
+	struct buf *cell = &b->request.filled;
 
 	/* It doubles at each power of two. */
-	if ((b->nrows & (b->nrows - 1)) == 0 && (slots = mem_grow(slots,
-	    2 * b->nrows, sizeof(*slots))) == NULL)
-		return false;
-	b->slots = slots;
-	slots[b->nrows - 1] = (struct slot){ .line = (uint32_t)r->row.line,
+	if ((b->nrows & (b->nrows - 1)) == 0)
+		b->slots = mem_grow(b->slots, 2 * b->nrows, sizeof(*b->slots));
+	b->slots[b->nrows - 1] = (struct slot){ .line = (uint32_t)r->row.line,
 	    .cells_at = ftello(b->sheet.cells) };
-	if (!add_columns(b, &r->row))
-		return false;
+	add_columns(b, &r->row);
 	for (size_t n = 0; n < b->sheet.ncolumns; n++) {
-		const struct field	*f = r->row.fields;
-		const struct field	*end = f + r->row.count;
+		const struct field *f = r->row.fields;
+		const struct field *end = f + r->row.count;
 
 		if (r->row.delimiter != '\0')
 			f += n;
 		while (f < end && strcmp(f->name, b->sheet.columns[n]) != 0)
 			f++;
 		buf_reset(cell);
-		if ((f == end ? buf_puts(cell, "null") : f->json.at != NULL ?
-		    buf_put(cell, f->json.at, f->json.len) :
-		    text_put_json(cell, f->text, strlen(f->text))) != 0)
+		if (f == end)
+			buf_puts(cell, "null");
+		else if (f->json.at != NULL)
+			buf_put(cell, f->json.at, f->json.len);
+		else
+			jout_string(cell, NULL, f->text);
+		if (buf_status(cell) != 0)
 			return false;
 		(void)fprintf(b->sheet.cells, "%c%s", n == 0 ? '[' : ',',
 		    buf_text(cell));
@@ -129,32 +131,31 @@ keep_cells(struct reader *r)
 
 /* The members by which the options for one start reach batch_add(). */
 static void
-put_orders(struct reader *r, const char *name)
+put_orders(struct reader *r, struct slot *s, const char *name)
 {
-	struct batch	*b = r->batch;
-	const char	*actor = buf_text(&r->actor);
-	bool		 is_redone;
-	int		 take;
+	struct batch *b = r->batch;
+	const char *actor = buf_text(&r->actor);
 
-	if (b->slots[b->nrows - 1].is_skipped) {
+	if (s->is_skipped) {
 		(void)fputs("\"skip\":true,", b->rows);
 		return;
 	}
-	take = takes_find(b, &r->row, name);
-	is_redone = check_redo(r->check, &r->row, name);
-	b->slots[b->nrows - 1].take = take;
-	b->slots[b->nrows - 1].is_redone = is_redone;
-	b->match.named_rows += take != 0 || is_redone;
-	if (take < 0 || (take > 0 && is_redone)) {
+	s->take = takes_find(b, &r->row, name);
+	s->is_redone = check_redo(r->check, &r->row, name);
+	b->match.named_rows += s->take != 0 || s->is_redone;
+	if (s->take < 0 || (s->take > 0 && s->is_redone)) {
 		(void)reader_complain(r,
-		    "--take and --redo must name the row \"%s\" "
-		    "only once", name);
-		r->advice = take < 0 ? "leave one take of that row in --take" :
-		    "remove that row from --redo, or from --take";
-	} else if (take > 0)
-		(void)fprintf(b->rows, "\"take\":%d,\"take_by\":%s,", take,
+		    "--take and --redo must name the row \"%s\" only once",
+		    name);
+		if (s->take < 0)
+			r->advice = "leave one take of that row in --take";
+		else
+			r->advice = "remove that row from --redo, or from "
+			    "--take";
+	} else if (s->take > 0)
+		(void)fprintf(b->rows, "\"take\":%d,\"take_by\":%s,", s->take,
 		    actor);
-	if (is_redone)
+	if (s->is_redone)
 		(void)fprintf(b->rows, "\"redo\":%s,", actor);
 	else if (b->is_retry)
 		(void)fprintf(b->rows, "\"%s\":%s,", b->prompt.text != NULL ?
@@ -164,10 +165,10 @@ put_orders(struct reader *r, const char *name)
 static void
 put_input(const struct batch *b, const char *member, const struct buf *input)
 {
-	const struct jtext	 value = b->request.has_steps ?
-				    jtext_child(jtext_of(input), "steps") :
-				    jtext_of(input);
+	struct jtext value = jtext_of(input);
 
+	if (b->request.has_steps)
+		value = jtext_child(value, "steps");
 	(void)fprintf(b->rows, ",\"%s\":%.*s", member, (int)value.len,
 	    value.at);
 }
@@ -175,25 +176,19 @@ put_input(const struct batch *b, const char *member, const struct buf *input)
 static bool
 put_row(struct reader *r, const char *name, const struct buf *sent)
 {
-	struct batch	*b = r->batch;
-	const bool	 is_named = r->row.name != NULL &&
-			    b->prompt.text == NULL;
-	const uint64_t	 hash = key_hash(b, jtext_of(&r->keyed));
-	struct slot	*s = &b->slots[b->nrows - 1];
-	struct seen	*seen = key_see(b, name, r->row.line);
-	size_t		*count = NULL;
+	struct batch *b = r->batch;
+	const bool is_named = r->row.name != NULL && b->prompt.text == NULL;
+	const char *identity = text_if(is_named, name);
+	const uint64_t hash = key_hash(b, jtext_of(&r->keyed));
+	struct slot *s = &b->slots[b->nrows - 1];
 
-	buf_reset(&r->quoted);
-	if (seen == NULL ||
-	    text_put_json(&r->quoted, name, strlen(name)) != 0 ||
-	    (!is_named && (count = key_count(b, hash, 0)) == NULL))
-		return reader_complain(r, "out of memory");
-	s->number = count != NULL ? (uint32_t)++*count : 0;
-	s->print = key_fingerprint(hash, is_named ? name : "");
-	s->named_print = b->request.attachments.count == 0 ? s->print :
-	    key_fingerprint(key_hash_named(b, jtext_of(&r->keyed)),
-	    is_named ? name : "");
-	s->name = seen->key;
+	s->name = key_see(b, name, r->row.line)->key;
+	if (!is_named)
+		s->number = (uint32_t)++*key_count(b, hash, 0);
+	s->named_print = s->print = key_fingerprint(hash, identity);
+	if (b->request.attachments.count > 0)
+		s->named_print = key_fingerprint(
+		    key_hash_named(b, jtext_of(&r->keyed)), identity);
 	s->is_numbered = r->row.name == NULL || r->row.repeats_name;
 	source_take_row(b, s, r->header, r->source, buf_text(&r->keyed));
 	if (b->nrows == 1 && r->body.at == NULL && b->prompt.text == NULL &&
@@ -201,7 +196,10 @@ put_row(struct reader *r, const char *name, const struct buf *sent)
 		prompt_hint_note_row(b, &r->row, buf_text(sent));
 	if (match_note_forms(b, s, &r->keyed, &r->trimmed) != 0)
 		return reader_complain(r, "out of memory");
-	put_orders(r, name);
+	put_orders(r, s, name);
+	/* Even a name that has only escapes fits. */
+	buf_reset(&r->quoted);
+	jout_string(&r->quoted, NULL, name);
 	(void)fprintf(b->rows, "\"line\":%zu,\"name\":%s", r->row.line,
 	    buf_text(&r->quoted));
 	put_input(b, b->request.has_steps ? "steps" : "input", sent);
@@ -218,7 +216,7 @@ list_columns(const struct row *row, char ret[COLUMNS_TEXT])
 {
 	ret[0] = '\0';
 	for (size_t i = 0; i < row->count; i++) {
-		(void)strlcat(ret, i > 0 ? ", " : "", COLUMNS_TEXT);
+		(void)strlcat(ret, text_if(i > 0, ", "), COLUMNS_TEXT);
 		(void)strlcat(ret, row->fields[i].name, COLUMNS_TEXT);
 	}
 	return ret;
@@ -228,8 +226,8 @@ list_columns(const struct row *row, char ret[COLUMNS_TEXT])
 static bool
 refuse_constant_prompt(struct reader *r)
 {
-	struct batch	*b = r->batch;
-	char		 columns[COLUMNS_TEXT], *clean;
+	struct batch *b = r->batch;
+	char columns[COLUMNS_TEXT];
 
 	if (b->nrows > 1 || b->prompt.text == NULL ||
 	    strstr(b->prompt.text, "{{") != NULL)
@@ -238,12 +236,13 @@ refuse_constant_prompt(struct reader *r)
 	for (size_t i = 0; i < r->row.count; i++)
 		if (r->row.fields[i].use == FIELD_ATTACHED)
 			return false;
-	clean = term_clean(list_columns(&r->row, columns));
+
+	SCOPED_TEXT char *clean = term_clean(list_columns(&r->row, columns));
+
 	cli_fail(b->cli, "write a column's name in double braces, or give "
 	    "--prompt @FILE to read the prompt from a file", "the prompt has "
 	    "no {{column}}, and the first row no attachment, so nothing was "
-	    "bought; the columns are %s", clean != NULL ? clean : "");
-	mem_free(clean);
+	    "bought; the columns are %s", clean);
 	r->errors = ERRORS_MAX;
 	return r->is_explained = true;
 }
@@ -299,42 +298,50 @@ build_key(struct reader *r, struct slot *s)
 bool
 reader_take_row(struct reader *r)
 {
-	struct batch	*b = r->batch;
-	const bool	 may_differ = b->prompt.text != NULL ||
-			    buf_left(&b->request.token_limit) > 0;
-	struct jtext	 keyed;
-	struct slot	*s;
-	uint64_t	 guarded_print;
-	char		 name[ROW_NAME_MAX + 1];
+	struct batch *b = r->batch;
+	const bool may_differ = b->prompt.text != NULL ||
+	    buf_left(&b->request.token_limit) > 0;
+	char name[ROW_NAME_MAX + 1];
 
 	if (chain_leaves_out(b, &r->chain, &r->row))
 		return true;
 	count_show(&r->count, "checked", ++b->nrows);
-	guarded_print = chained_cells_read(b, &r->chain, &r->row);
+
+	const uint64_t guarded_print =
+	    chained_cells_read(b, &r->chain, &r->row);
+
 	if (!keep_cells(r)) {
 		b->nrows--;
 		r->errors = ERRORS_MAX;
 		return reader_complain(r, "%s", strerror(errno));
 	}
-	s = &b->slots[b->nrows - 1];
+
+	struct slot *s = &b->slots[b->nrows - 1];
+
 	s->guarded_print = guarded_print;
 	choose_row(b, s, r->source.is_hidden);
 	check_total(r->check, &r->row);
 	check_units(r->check, &r->row);
 	if (!name_row(r, name))
 		return false;
-	if (build_key(r, s) != 0)
-		return !refuse_local_path(r) && !refuse_constant_prompt(r) &&
-		    reader_complain(r, "%s", r->row.error);
+	if (build_key(r, s) != 0) {
+		if (refuse_local_path(r) || refuse_constant_prompt(r))
+			return false;
+		return reader_complain(r, "%s", r->row.error);
+	}
 	check_columns(r->check, &r->row, s,
 	    strstr(buf_text(&r->keyed), FILE_REFERENCE) != NULL);
 	choosers_note(b, &r->row, jtext_of(&r->keyed));
 	answers_note_inputs(b, &r->row);
 	inputs_note_row(b, &r->row);
-	keyed = jtext_of(&r->keyed);
-	if (may_differ && key_build(b, &r->row, r->body, &keyed, &r->sent) != 0)
+	if (!may_differ)
+		return put_row(r, name, &r->keyed);
+
+	const struct jtext keyed = jtext_of(&r->keyed);
+
+	if (key_build(b, &r->row, r->body, &keyed, &r->sent) != 0)
 		return reader_complain(r, "%s", r->row.error);
-	return put_row(r, name, may_differ ? &r->sent : &r->keyed);
+	return put_row(r, name, &r->sent);
 }
 
 /* Said once, with the columns that there are, instead of for each row. */

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "common/decode.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/sheet/reader.h"
 #include "frontend/lib/command/input.h"
@@ -15,14 +17,16 @@ struct jtext
 request_file_body(const struct batch *b, const struct row *row,
     struct jtext object)
 {
-	const struct jtext	 body = jtext_child(object, "body");
+	const struct jtext body = jtext_child(object, "body");
 
 	if (buf_left(&b->request.template) > 0 || b->prompt.text != NULL ||
 	    (jtext_child(object, "custom_id").at == NULL &&
 	    (fill_field(row, "url", 3) == NULL ||
 	    fill_field(row, "method", 6) == NULL)))
 		return (struct jtext){ NULL, 0 };
-	return body.at != NULL ? body : jtext_child(object, "params");
+	if (body.at != NULL)
+		return body;
+	return jtext_child(object, "params");
 }
 
 static bool
@@ -73,31 +77,27 @@ requires_contents(const struct batch *b)
 bool
 request_file_is_gemini(const struct batch *b, FILE *file)
 {
-	const off_t	 start = ftello(file);
-	struct buf	 clean;
-	const char	*text = "";
-	char		*line = NULL;
-	size_t		 cap = 0;
-	bool		 is_found;
+	const off_t start = ftello(file);
+	SCOPED_BUF struct buf clean = { .max = INPUT_BYTES_MAX };
+	SCOPED_LINE char *line = NULL;
+	const char *text = "";
+	size_t cap = 0;
 
 	while (*text == '\0' && getline(&line, &cap, file) > 0)
 		text = decode_trim(line);
-	buf_init(&clean, INPUT_BYTES_MAX);
-	is_found = jtext_clean(text, strlen(text), &clean) == 0 &&
-	    find_gemini_request(b, jtext_of(&clean)).at != NULL;
-	buf_done(&clean);
-	free(line);
 	(void)fseeko(file, start, SEEK_SET);
-	return is_found;
+	if (jtext_clean(text, strlen(text), &clean) != 0)
+		return false;
+	return find_gemini_request(b, jtext_of(&clean)).at != NULL;
 }
 
 bool
 request_file_unwrap(struct reader *r, struct jtext object)
 {
-	struct batch		*b = r->batch;
-	const struct field	*url = fill_field(&r->row, "url", 3);
-	const struct field	*method = fill_field(&r->row, "method", 6);
-	const struct jtext	 body = request_file_body(b, &r->row, object);
+	struct batch *b = r->batch;
+	const struct field *url = fill_field(&r->row, "url", 3);
+	const struct field *method = fill_field(&r->row, "method", 6);
+	const struct jtext body = request_file_body(b, &r->row, object);
 
 	r->body = (struct jtext){ NULL, 0 };
 	if (body.at == NULL && requires_contents(b)) {
@@ -118,8 +118,8 @@ request_file_unwrap(struct reader *r, struct jtext object)
 		    sizeof(b->sheet.endpoint));
 	if (url != NULL && strcmp(url->text, b->sheet.endpoint) != 0)
 		return reader_complain(r,
-		    "the request is for %s, but earlier ones "
-		    "are for %s", url->text, b->sheet.endpoint);
+		    "the request is for %s, but earlier ones are for %s",
+		    url->text, b->sheet.endpoint);
 	r->body = body;
 	return true;
 }

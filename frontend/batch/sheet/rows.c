@@ -7,8 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "common/text.h"
 #include "frontend/batch/batch.h"
 #include "frontend/batch/sheet/chained_cells.h"
@@ -31,79 +35,86 @@ rows_are_json(const struct batch *b, FILE *file)
 	    first == '`' || strcasestr(basename(b->path), ".json") != NULL);
 }
 
+static void
+reader_done(struct reader *r)
+{
+	buf_done(&r->keyed);
+	buf_done(&r->trimmed);
+	buf_done(&r->sent);
+	buf_done(&r->quoted);
+	buf_done(&r->actor);
+}
+
+/* Runs the checks that need all rows, and says what to do about any errors. */
+static int
+finish(struct reader *r)
+{
+	struct batch *b = r->batch;
+
+	buf_done(&b->sheet.sources);
+	chain_end(b, &r->chain);
+	missing_files_end(b);
+	if (r->errors == 0)
+		r->errors = takes_report_missing(b);
+	r->errors += check_end(r->check, r->errors > 0);
+	if (fflush(b->rows) != 0 || ferror(b->rows) ||
+	    fflush(b->sheet.cells) != 0)
+		(void)reader_complain(r, "temporary file: %s", strerror(errno));
+	if (r->errors == 0 && b->nrows == 0)
+		(void)reader_complain(r, "the file has no rows");
+	if (b->nrows == 0)
+		workbook_name_sheets(b);
+	if (r->errors == 0) {
+		inputs_warn(b);
+		missing_files_warn_unnamed(b);
+		return 0;
+	}
+	if (r->is_explained)
+		return EXIT_CODE_FAILED;
+	cli_fail(b->cli,
+	    text_or(r->advice, "correct the file and run the command again"),
+	    "%snothing was bought", text_if(r->errors >= ERRORS_MAX,
+	    "the remaining rows were not checked; "));
+	missing_files_offer_ignore(b);
+	missing_files_offer_text(b);
+	return EXIT_CODE_FAILED;
+}
+
 int
 rows_read(struct batch *b, int (*load_rules)(struct batch *, void *), void *arg)
 {
-	struct reader	 r = { .batch = b };
-	const char	*who = cli_who();
-	FILE		*file = workbook_open(b);
-	int		 rc;
+	SCOPED(reader_done) struct reader r = {
+		.batch = b,
+		.keyed.max = INPUT_BYTES_MAX,
+		.trimmed.max = INPUT_BYTES_MAX,
+		.sent.max = INPUT_BYTES_MAX,
+		.quoted.max = 16 * ROW_NAME_MAX,
+		.actor.max = INPUT_BYTES_MAX,
+	};
+	SCOPED_FILE FILE *file = workbook_open(b);
+	int rc;
 
-	if (file == NULL)
+	if (file == NULL || count_admit(&r.count, b, file) != 0)
 		return EXIT_CODE_FAILED;
-	if (count_admit(&r.count, b, file) != 0) {
-		(void)fclose(file);
-		return EXIT_CODE_FAILED;
-	}
-	rc = chained_cells_begin(b, load_rules, arg);
-	if (rc == 0 && rows_are_json(b, file) &&
-	    request_file_is_gemini(b, file))
-		rc = load_rules(b, arg);
-	if (rc != 0) {
-		(void)fclose(file);
+	if ((rc = chained_cells_begin(b, load_rules, arg)) != 0)
 		return rc;
-	}
-	buf_init(&r.actor, INPUT_BYTES_MAX);
+	if (rows_are_json(b, file) && request_file_is_gemini(b, file) &&
+	    (rc = load_rules(b, arg)) != 0)
+		return rc;
 	if ((b->rows = tmpfile()) == NULL ||
-	    (b->sheet.cells = tmpfile()) == NULL ||
-	    text_put_json(&r.actor, who, strlen(who)) != 0 ||
-	    (r.check = check_new(b)) == NULL) {
+	    (b->sheet.cells = tmpfile()) == NULL) {
 		cli_fail(b->cli, NULL, "%s: %s", b->path, strerror(errno));
-		buf_done(&r.actor);
-		(void)fclose(file);
 		return EXIT_CODE_FAILED;
 	}
+	jout_string(&r.actor, NULL, cli_who());
+	r.check = check_new(b);
 	buf_init(&b->request.filled, INPUT_BYTES_MAX);
-	buf_init(&r.keyed, INPUT_BYTES_MAX);
-	buf_init(&r.trimmed, INPUT_BYTES_MAX);
-	buf_init(&r.sent, INPUT_BYTES_MAX);
-	buf_init(&r.quoted, 16 * ROW_NAME_MAX);
 	chain_begin(b, &r.chain);
 	if (rows_are_json(b, file))
-		json_rows_read(&r, file);
+		json_rows_read(&r, scope_take_file(&file));
 	else
-		sheet_rows_read(&r, file);
-	buf_done(&b->sheet.sources);
-	chain_end(b, &r.chain);
-	missing_files_end(b);
-	if (r.errors == 0)
-		r.errors = takes_report_missing(b);
-	r.errors += check_end(r.check, r.errors > 0);
-	if (fflush(b->rows) != 0 || ferror(b->rows) ||
-	    fflush(b->sheet.cells) != 0)
-		(void)reader_complain(&r, "temporary file: %s",
-		    strerror(errno));
-	if (r.errors == 0 && b->nrows == 0)
-		(void)reader_complain(&r, "the file has no rows");
-	if (b->nrows == 0)
-		workbook_name_sheets(b);
-	if (r.errors == 0) {
-		inputs_warn(b);
-		missing_files_warn_unnamed(b);
-	} else if (!r.is_explained) {
-		cli_fail(b->cli, r.advice != NULL ? r.advice :
-		    "correct the file and run the command again",
-		    "%snothing was bought", r.errors >= ERRORS_MAX ?
-		    "the remaining rows were not checked; " : "");
-		missing_files_offer_ignore(b);
-		missing_files_offer_text(b);
-	}
-	buf_done(&r.keyed);
-	buf_done(&r.trimmed);
-	buf_done(&r.sent);
-	buf_done(&r.quoted);
-	buf_done(&r.actor);
-	return r.errors == 0 ? 0 : EXIT_CODE_FAILED;
+		sheet_rows_read(&r, scope_take_file(&file));
+	return finish(&r);
 }
 
 const char *
@@ -111,8 +122,9 @@ rows_describe_scope(const struct batch *b)
 {
 	if (b->sheet.nwanted == b->nrows)
 		return "";
-	return text_is_same(b->sheet.hidden, "skip") ? " that is not skipped" :
-	    " within --limit";
+	if (text_is_same(b->sheet.hidden, "skip"))
+		return " that is not skipped";
+	return " within --limit";
 }
 
 static int

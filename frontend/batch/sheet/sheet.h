@@ -70,7 +70,7 @@ void	rows_done(struct batch *);
 /* sheet_rows.c */
 int	sheet_rows_open(const struct batch *, struct sheet *, FILE *);
 
-/* json_rows.c: fills a row from a line; 0, PO_ERANGE or PO_ENOMEM */
+/* json_rows.c: fills a row from a line; 0 or PO_ERANGE */
 int	json_rows_split(struct row *, struct jtext);
 void	json_rows_clear(struct row *);
 

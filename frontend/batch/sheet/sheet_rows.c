@@ -16,19 +16,18 @@ require_columns(struct reader *r, const char *list)
 		n = strcspn(list, ",");
 		if (fill_field(&r->row, list, n) == NULL)
 			(void)reader_complain(r, "there is no column \"%.*s\"",
-			    (int)n,
-			    list);
+			    (int)n, list);
 	}
 }
 
 static struct sheet_source
 source_of(const struct batch *b, const struct sheet *s)
 {
-	const struct sheet_source	*all =
-					    (const void *)b->sheet.sources.data;
+	const struct sheet_source *all = (const void *)b->sheet.sources.data;
 
-	return s->line <= buf_left(&b->sheet.sources) / sizeof(*all) ?
-	    all[s->line - 1] : (struct sheet_source){ .values = s->digest };
+	if (s->line <= buf_left(&b->sheet.sources) / sizeof(*all))
+		return all[s->line - 1];
+	return (struct sheet_source){ .values = s->digest };
 }
 
 static bool
@@ -75,25 +74,25 @@ take_header(struct reader *r, const struct sheet *s)
 int
 sheet_rows_open(const struct batch *b, struct sheet *s, FILE *file)
 {
-	const char	*hints[] = { "name", "prompt", b->sheet.name_column,
-			    NULL };
-	const char	*prompt = b->prompt.text, *name;
-	char		 used[ROW_NAME_MAX];
-	size_t		 len;
+	const char *hints[] = { "name", "prompt", b->sheet.name_column, NULL };
+	const char *prompt = b->prompt.text, *name;
+	char used[ROW_NAME_MAX];
+	size_t len;
 
 	if (prompt != NULL && (name = fill_next_name(&prompt, &len)) != NULL) {
 		(void)snprintf(used, sizeof(used), "%.*s", (int)len, name);
 		hints[0] = hints[1] = used;
 	}
-	return b->sheet.workbook != NULL ? sheet_open_grid(s, file, hints) :
-	    sheet_open_file(s, file, hints);
+	if (b->sheet.workbook != NULL)
+		return sheet_open_grid(s, file, hints);
+	return sheet_open_file(s, file, hints);
 }
 
 void
 sheet_rows_read(struct reader *r, FILE *file)
 {
-	struct sheet	 s;
-	int		 rc = sheet_rows_open(r->batch, &s, file);
+	struct sheet s;
+	int rc = sheet_rows_open(r->batch, &s, file);
 
 	if (rc == 0 && take_header(r, &s))
 		rc = sheet_next(&s);
@@ -109,7 +108,10 @@ sheet_rows_read(struct reader *r, FILE *file)
 				r->row.fields[i].text = s.cells[i];
 			(void)reader_take_row(r);
 		}
-		rc = rc == 1 || rc == PO_ERANGE ? sheet_next(&s) : 0;
+		/* Reading goes on only after a row that has too many cells. */
+		if (rc != 1 && rc != PO_ERANGE)
+			break;
+		rc = sheet_next(&s);
 	}
 	sheet_close(&s);
 }
