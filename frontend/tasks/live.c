@@ -13,12 +13,14 @@
 
 #include <event2/event.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/process/secret.h"
+#include "common/scope.h"
 #include "transfer/divert.h"
 #include "transfer/outcome.h"
 
@@ -29,11 +31,15 @@ static void
 explain_key(const struct trial *t, const char *path)
 {
 	struct stat st;
-	const int error = stat(path, &st) == 0 && access(path, R_OK) == 0 ? 0 :
-	    errno;
-	const char *sudo = getenv("SUDO_USER") != NULL || (geteuid() != 0 &&
-	    strncmp(path, "/etc/", 5) == 0) ? "sudo " : "";
-	char *word = words_quote(path), owner[32] = "";
+	int error = 0;
+
+	if (stat(path, &st) != 0 || access(path, R_OK) != 0)
+		error = errno;
+
+	const char *sudo = text_if(getenv("SUDO_USER") != NULL ||
+	    (geteuid() != 0 && strncmp(path, "/etc/", 5) == 0), "sudo ");
+	SCOPED_TEXT char *word = words_quote(path);
+	char owner[32] = "";
 
 	if (error == ENOENT && word != NULL) {
 		if (stat(t->conf->secrets_dir, &st) == 0 && st.st_uid != 0)
@@ -54,25 +60,20 @@ explain_key(const struct trial *t, const char *path)
 	} else
 		cli_fail(t->cli, "write the key there, as the only line",
 		    "the key in %s cannot be used", path);
-	mem_free(word);
 }
 
 int
 live_open(struct live *l, struct trial *t, const char *folder)
 {
-	char *path = conf_secret_path(t->conf, t->file->desc->name);
+	SCOPED_TEXT char *path = conf_secret_path(t->conf, t->file->desc->name);
 	char cwd[4096] = "";
-	int rc = 0;
 
-	memset(l, 0, sizeof(*l));
-	l->t = t;
-	rc = path != NULL ? confine_read_secret(path, &l->secret,
-	    &l->secret_len) : PO_ENOMEM;
-	if (rc < 0)
-		explain_key(t, path != NULL ? path : "?");
-	mem_free(path);
-	if (rc < 0)
+	*l = (struct live){ .t = t };
+	if (path == NULL ||
+	    confine_read_secret(path, &l->secret, &l->secret_len) < 0) {
+		explain_key(t, text_or(path, "?"));
 		return EXIT_CODE_FAILED;
+	}
 	t->task.key = l->secret;
 	if (folder != NULL && folder[0] != '/' &&
 	    getcwd(cwd, sizeof(cwd)) != NULL)
@@ -177,7 +178,7 @@ trial_open(struct trial *t)
 {
 	struct live *l = mem_alloc(sizeof(*l));
 
-	if (l != NULL && live_open(l, t, NULL) != 0)
+	if (live_open(l, t, NULL) != 0)
 		trial_close(&l);
 	return l;
 }

@@ -9,8 +9,10 @@
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/lib/report/causes.h"
@@ -31,32 +33,34 @@ static const char	open_sql[] =
 static int
 await_rechecks(struct cli *cli, const char *ids, FILE *out)
 {
-	PGresult	*res, *last = NULL;
-	const char	*error;
+	SCOPED_TEXT char *last_error = NULL;
 
-	while ((res = db_query(cli, open_sql, 1, &ids)) != NULL &&
-	    db_i64(res, 0, "n", 0) > 0) {
-		error = db_text(res, 0, "error");
-		if (last == NULL)
+	for (bool is_first = true;; is_first = false) {
+		SCOPED_ROWS PGresult *res = db_query(cli, open_sql, 1, &ids);
+
+		if (res == NULL)
+			return EXIT_CODE_FAILED;
+		if (db_i64(res, 0, "n", 0) <= 0)
+			return 0;
+
+		const char *error = db_text(res, 0, "error");
+
+		if (is_first)
 			(void)fputs("asking  the provider again about what is "
 			    "parked, which is free\n", out);
-		if (error != NULL && !text_is_same(error, db_text(last, 0,
-		    "error")))
+		if (error != NULL && !text_is_same(error, last_error))
 			term_wrap(cli, out, "        ", "        ", error);
 		(void)fflush(out);
-		PQclear(last);
-		last = res;
+		mem_free(last_error);
+		last_error = error != NULL ? mem_strdup(error) : NULL;
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	PQclear(last);
-	PQclear(res);
-	return res != NULL ? 0 : EXIT_CODE_FAILED;
 }
 
 static void
 add_id(struct buf *list, const char *id)
 {
-	(void)buf_printf(list, "%s%s", buf_left(list) > 1 ? "," : "", id);
+	buf_printf(list, "%s%s", text_if(buf_left(list) > 1, ","), id);
 }
 
 char *
@@ -90,16 +94,14 @@ needs_search(const PGresult *plan, int row)
 static bool
 can_search(const struct cli *cli, const PGresult *plan, int row)
 {
-	char	*key;
-	bool	 is_readable;
-
 	if (!needs_search(plan, row) ||
 	    (cause_steps(cli->conf, plan, row) & STEP(SEARCH)) == 0)
 		return false;
-	key = conf_secret_path(cli->conf, db_text(plan, row, "provider"));
-	is_readable = key != NULL && access(key, R_OK) == 0;
-	mem_free(key);
-	return is_readable;
+
+	SCOPED_TEXT char *key =
+	    conf_secret_path(cli->conf, db_text(plan, row, "provider"));
+
+	return key != NULL && access(key, R_OK) == 0;
 }
 
 /* Adopts unique matches, and lists in settled what must not be bought. */
@@ -107,24 +109,27 @@ static int
 search(struct cli *cli, const PGresult *plan, const struct retry_options *o,
     struct buf *settled)
 {
-	struct buf	 ids;
-	PGresult	*res;
+	SCOPED_BUF struct buf ids = { .max = IDS_MAX };
 
-	buf_init(&ids, IDS_MAX);
-	(void)buf_putc(&ids, '{');
+	buf_putc(&ids, '{');
 	for (int i = 0; i < PQntuples(plan); i++)
 		if (can_search(cli, plan, i))
 			add_id(&ids, db_text(plan, i, "id"));
-	res = buf_putc(&ids, '}') != 0 ? NULL : search_adopt(cli,
-	    buf_text(&ids), o, NULL, NULL);
-	buf_done(&ids);
-	(void)buf_putc(settled, '{');
+	buf_putc(&ids, '}');
+	if (buf_status(&ids) != 0)
+		return EXIT_CODE_FAILED;
+
+	SCOPED_ROWS PGresult *res =
+	    search_adopt(cli, buf_text(&ids), o, NULL, NULL);
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	buf_putc(settled, '{');
 	for (int i = 0; i < PQntuples(res); i++)
 		if (strcmp(db_text(res, i, "outcome"), "none") != 0)
 			add_id(settled, db_text(res, i, "id"));
-	PQclear(res);
-	return res != NULL && buf_putc(settled, '}') == 0 ? 0 :
-	    EXIT_CODE_FAILED;
+	buf_putc(settled, '}');
+	return buf_status(settled) == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
 /* A refusal is printed, and leaves the task parked. */
@@ -158,23 +163,25 @@ recheck_resolve(struct cli *cli, const PGresult *plan, int row,
 static void
 explain_kept(const struct cli *cli, const PGresult *plan, FILE *out)
 {
-	int	 n = 0;
+	int n = 0;
 
 	for (int i = 0; i < PQntuples(plan); i++) {
-		const struct cause	*c = cause_find(db_text(plan, i,
-					    "cause"));
-		const char		*detail = db_text(plan, i, "detail");
-		char			*text;
-
 		if (db_text(plan, i, "action") != NULL || n++ >= CAUSES_SHOWN)
 			continue;
-		text = mem_printf("task %s is not bought again. %s %s",
-		    db_text(plan, i, "id"), (c->steps & STEP(BUY_IF_ABSENT)) !=
-		    0 ? "The provider has not just said that it does not have "
-		    "it." : c->explanation, detail != NULL ? detail : "");
-		if (text != NULL)
-			term_wrap(cli, out, "kept    ", "        ", text);
-		mem_free(text);
+
+		const struct cause *c = cause_find(db_text(plan, i, "cause"));
+		const char *why = c->explanation;
+
+		if ((c->steps & STEP(BUY_IF_ABSENT)) != 0)
+			why = "The provider has not just said that it does not "
+			    "have it.";
+
+		SCOPED_TEXT char *text =
+		    mem_printf("task %s is not bought again. %s %s",
+		    db_text(plan, i, "id"), why,
+		    text_or_empty(db_text(plan, i, "detail")));
+
+		term_wrap(cli, out, "kept    ", "        ", text);
 		advice_print_candidates(cli, out, "        ", db_text(plan, i,
 		    "id"), db_text(plan, i, "candidates"));
 	}
@@ -186,31 +193,31 @@ PGresult *
 recheck_run(struct cli *cli, const char *ids, const struct retry_options *o,
     FILE *out)
 {
-	const char	*params[] = { ids, NULL, "{}" };
-	PGresult	*began = NULL, *plan = NULL;
-	struct buf	 settled;
-	int		 rc = 0;
+	const char *params[] = { ids, NULL, "{}" };
+	SCOPED_ROWS PGresult *began = NULL;
+	SCOPED_BUF struct buf settled = { .max = IDS_MAX };
 
-	buf_init(&settled, IDS_MAX);
 	if (!o->is_dry) {
 		began = db_query(cli, "SELECT statement_timestamp() AS at, "
 		    "payonce.deciding_tasks($1) AS ids, "
 		    "payonce.request_rechecks($1)", 1, &ids);
-		rc = began != NULL ? await_rechecks(cli, db_text(began, 0,
-		    "ids"), out) : EXIT_CODE_FAILED;
+		if (began == NULL)
+			return NULL;
+		if (await_rechecks(cli, db_text(began, 0, "ids"), out) != 0)
+			return NULL;
 		params[1] = db_text(began, 0, "at");
 	}
-	if (rc == 0 && (plan = db_query(cli, sql_parked_plan, 3,
-	    params)) != NULL)
-		rc = search(cli, plan, o, &settled);
-	for (int i = 0; rc == 0 && !o->is_dry && i < PQntuples(plan); i++)
-		adopt(cli, plan, i, o);
+
+	SCOPED_ROWS PGresult *first = db_query(cli, sql_parked_plan, 3, params);
+
+	if (first == NULL || search(cli, first, o, &settled) != 0)
+		return NULL;
+	for (int i = 0; !o->is_dry && i < PQntuples(first); i++)
+		adopt(cli, first, i, o);
 	params[2] = buf_text(&settled);
-	rc = plan != NULL ? rc : EXIT_CODE_FAILED;
-	PQclear(plan);
-	plan = rc == 0 ? db_query(cli, sql_parked_plan, 3, params) : NULL;
+
+	PGresult *plan = db_query(cli, sql_parked_plan, 3, params);
+
 	explain_kept(cli, plan, out);
-	PQclear(began);
-	buf_done(&settled);
 	return plan;
 }

@@ -2,6 +2,7 @@
  * retry.c - orders failed or canceled tasks again.
  */
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/lib/command/input.h"
 #include "frontend/lib/report/progress.h"
 #include "frontend/lib/report/report.h"
@@ -31,11 +32,11 @@ report_skipped(const struct cli *cli, const PGresult *res)
 static int
 order(struct cli *cli, const char *ids, const struct retry_options *o)
 {
-	const char	*params[] = { ids, o->actor, o->note };
-	PGresult	*res = db_query(cli,
-	    "SELECT * FROM payonce.retry_tasks("
-			    "$1::bigint[], $2, $3)", 3, params);
-	bool		 is_ok = res != NULL && report_skipped(cli, res);
+	const char *params[] = { ids, o->actor, o->note };
+	SCOPED_ROWS PGresult *res = db_query(cli,
+	    "SELECT * FROM payonce.retry_tasks($1::bigint[], $2, $3)", 3,
+	    params);
+	const bool is_ok = res != NULL && report_skipped(cli, res);
 
 	for (int i = 0; i < PQntuples(res); i++)
 		if (cli->is_json)
@@ -44,36 +45,46 @@ order(struct cli *cli, const char *ids, const struct retry_options *o)
 			(void)printf("task %s is retried as task %s\n",
 			    db_text(res, i, "task_id"),
 			    db_text(res, i, "retry_id"));
-	PQclear(res);
 	return is_ok ? 0 : EXIT_CODE_FAILED;
+}
+
+static int
+follow_plan(struct cli *cli, const char *ids, const struct retry_plan *plan,
+    const struct retry_options *o)
+{
+	char text[SUMMARY_MAX];
+
+	if (plan->quote.tasks > 0)
+		(void)fprintf(cli->is_json ? stderr : stdout,
+		    "%s\nRetry: %s.\n", plan->spent,
+		    quote_text(&plan->quote, text));
+	else if (PQntuples(plan->tasks) == 0 && !cli->is_json)
+		(void)puts("nothing to retry");
+	if (o->is_dry) {
+		const bool is_ok = report_skipped(cli, plan->tasks);
+
+		if (cli->is_json) {
+			(void)putchar('{');
+			quote_put_json(&plan->quote);
+			(void)puts("}");
+		}
+		return is_ok ? 0 : EXIT_CODE_FAILED;
+	}
+	if (plan->quote.tasks != 0 && !o->is_yes && !input_confirm(cli))
+		return EXIT_CODE_FAILED;
+	return order(cli, ids, o);
 }
 
 int
 retry_ids(struct cli *cli, const char *ids, const struct retry_options *o)
 {
-	struct retry_plan	 plan;
-	char			 text[SUMMARY_MAX];
-	int			 rc = quote_retry(cli, ids, &plan);
+	struct retry_plan plan;
+	const int rc = quote_retry(cli, ids, &plan);
+	SCOPED_ROWS PGresult *tasks = plan.tasks;
 
-	if (rc == 0 && plan.quote.tasks > 0)
-		(void)fprintf(cli->is_json ? stderr :
-		    stdout, "%s\nRetry: %s.\n",
-		    plan.spent, quote_text(&plan.quote, text));
-	else if (rc == 0 && PQntuples(plan.tasks) == 0 && !cli->is_json)
-		(void)puts("nothing to retry");
-	if (rc == 0 && o->is_dry) {
-		rc = report_skipped(cli, plan.tasks) ? 0 : EXIT_CODE_FAILED;
-		if (cli->is_json) {
-			(void)putchar('{');
-			quote_put_json(&plan.quote);
-			(void)puts("}");
-		}
-	} else if (rc == 0) {
-		rc = plan.quote.tasks == 0 || o->is_yes || input_confirm(cli) ?
-		    order(cli, ids, o) : EXIT_CODE_FAILED;
-	}
-	PQclear(plan.tasks);
-	return rc;
+	if (rc != 0)
+		return rc;
+	return follow_plan(cli, ids, &plan, o);
 }
 
 PGresult *
@@ -95,11 +106,9 @@ retry_list(struct cli *cli, const char *job)
 int
 retry_job(struct cli *cli, const char *job, const struct retry_options *o)
 {
-	PGresult	*res = retry_list(cli, job);
-	int		 rc = EXIT_CODE_FAILED;
+	SCOPED_ROWS PGresult *res = retry_list(cli, job);
 
-	if (res != NULL)
-		rc = retry_ids(cli, db_text(res, 0, "ids"), o);
-	PQclear(res);
-	return rc;
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	return retry_ids(cli, db_text(res, 0, "ids"), o);
 }

@@ -7,8 +7,9 @@
  */
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/lib/command/input.h"
 #include "frontend/lib/report/causes.h"
@@ -29,20 +30,23 @@ static int
 confirm(struct cli *cli, const char *ids, const struct retry_options *o,
     FILE *out)
 {
-	struct quote	 again = { .tasks = 0 }, risk = { .tasks = 0 };
-	char		 text[SUMMARY_MAX];
+	struct quote again = { .tasks = 0 }, risk = { .tasks = 0 };
+	char text[SUMMARY_MAX];
 
-	if (ids == NULL || quote_add(cli, &again, sql_requeue_quote, 2,
-	    (const char *[]){ ids, "f" }) != 0 || quote_add(cli, &risk,
-	    sql_requeue_quote, 2, (const char *[]){ ids, "t" }) != 0)
+	if (quote_add(cli, &again, sql_requeue_quote, 2,
+	    (const char *[]){ ids, "f" }) != 0)
+		return EXIT_CODE_FAILED;
+	if (quote_add(cli, &risk, sql_requeue_quote, 2,
+	    (const char *[]){ ids, "t" }) != 0)
 		return EXIT_CODE_FAILED;
 	if (again.tasks == 0)
 		return 0;
 	(void)fprintf(out, "at risk %s: parked, and possibly billed already\n",
 	    quote_text(&risk, text));
 	(void)fprintf(out, "again   %s\n", quote_text(&again, text));
-	return o->is_dry || o->is_yes || input_confirm(cli) ? 0 :
-	    EXIT_CODE_FAILED;
+	if (!o->is_dry && !o->is_yes && !input_confirm(cli))
+		return EXIT_CODE_FAILED;
+	return 0;
 }
 
 static void
@@ -79,28 +83,27 @@ static int
 retry(struct cli *cli, const PGresult *parked, const struct retry_options *o,
     FILE *out)
 {
-	const char	*listed = db_text(parked, 0, "ids");
-	PGresult	*plan = recheck_run(cli, listed, o, out);
-	PGresult	*left = plan != NULL ? db_query(cli, left_sql, 1,
-			    &listed) : NULL;
-	const int64_t	 found = db_i64(parked, 0, "n", 0) -
-			    db_i64(left, 0, "n", 0);
-	char		*ids = recheck_ids(plan, "requeue");
-	int		 rc = left != NULL ? 0 : EXIT_CODE_FAILED;
+	const char *listed = db_text(parked, 0, "ids");
+	SCOPED_ROWS PGresult *plan = recheck_run(cli, listed, o, out);
 
-	if (rc == 0 && found > 0)
+	if (plan == NULL)
+		return EXIT_CODE_FAILED;
+
+	SCOPED_ROWS PGresult *left = db_query(cli, left_sql, 1, &listed);
+	SCOPED_TEXT char *ids = recheck_ids(plan, "requeue");
+	const int64_t found =
+	    db_i64(parked, 0, "n", 0) - db_i64(left, 0, "n", 0);
+
+	if (left != NULL && found > 0)
 		(void)fprintf(out, "found   %lld parked at the provider, which "
-		    "%s fetched for free\n", (long long)found, found == 1 ?
-		    "is" : "are");
+		    "%s fetched for free\n", (long long)found,
+		    plural(found, "is", "are"));
 	warn_of_lag(plan, out);
-	if (rc == 0)
-		rc = confirm(cli, ids, o, out);
-	for (int i = 0; rc == 0 && !o->is_dry && i < PQntuples(plan); i++)
+	if (left == NULL || confirm(cli, ids, o, out) != 0)
+		return EXIT_CODE_FAILED;
+	for (int i = 0; !o->is_dry && i < PQntuples(plan); i++)
 		decide(cli, plan, i, o);
-	mem_free(ids);
-	PQclear(left);
-	PQclear(plan);
-	return rc;
+	return 0;
 }
 
 PGresult *

@@ -14,8 +14,11 @@
 
 #include "frontend/instance/keeper/guest.h"
 #include "common/buf.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "common/text.h"
 #include "frontend/lib/server/service.h"
 #include "frontend/tasks/live.h"
@@ -56,47 +59,52 @@ forget_pages(struct search *s)
 static bool
 build(const struct search *s, const char *url, struct request *ret)
 {
-	struct task_context	 task = s->trial.task;
-	char			*error = NULL;
-	int			 rc;
+	struct task_context task = s->trial.task;
+	SCOPED_TEXT char *error = NULL;
 
 	task.marked_us = s->since_us;
-	rc = provider_build_find(s->trial.provider, &task, ret, &error);
-	mem_free(error);
-	if (rc == 0 && url != NULL) {
+	if (provider_build_find(s->trial.provider, &task, ret, &error) != 0)
+		return false;
+	if (url != NULL) {
 		mem_free(ret->url);
 		ret->url = mem_strdup(url);
 	}
-	return rc == 0 && ret->url != NULL;
+	return ret->url != NULL;
 }
 
 static bool
 fetch(struct search *s, const char *url, struct page *ret)
 {
-	struct request	 r = { 0 };
-	const char	*body = NULL;
+	struct request r = { 0 };
+	const char *body = NULL;
 
 	for (int i = 0; i < TRIES; i++) {
 		(void)poll(NULL, 0, i * 1000);
-		ret->status = build(s, url, &r) ? trial_read(s->live, &r, &body,
-		    &ret->len) : 0;
+		ret->status = 0;
+		if (build(s, url, &r))
+			ret->status = trial_read(s->live, &r, &body, &ret->len);
 		request_done(&r);
 		if (ret->status != 429 && ret->status < 500)
 			break;
 	}
 	if (ret->status / 100 == 2 || (ret->status == 404 &&
-	    provider_404_is_miss(s->trial.provider)))
-		return (ret->body = mem_strndup(body, ret->len)) != NULL &&
-		    (ret->url = mem_strdup(url)) != NULL;
+	    provider_404_is_miss(s->trial.provider))) {
+		ret->body = mem_strndup(body, ret->len);
+		ret->url = mem_strdup(url);
+		return true;
+	}
+
+	const char *next = "try again";
+
 	s->is_denied = ret->status == 401 || ret->status == 403;
+	if (ret->status / 100 == 4 && ret->status != 429)
+		next = "check whether the key may read that list. If it never "
+		    "will, only `payonce resolve ID requeue` buys again, and "
+		    "may pay twice";
 	if (ret->status != 0)
-		cli_fail(s->trial.cli, ret->status / 100 == 4 &&
-		    ret->status != 429 ? "check whether "
-		    "the key may read that list. If it never will, only "
-		    "`payonce resolve ID requeue` buys again, and may pay "
-		    "twice" : "try again", "%s does not "
-		    "show its requests: HTTP %d", s->trial.file->desc->name,
-		    ret->status);
+		cli_fail(s->trial.cli, next,
+		    "%s does not show its requests: HTTP %d",
+		    s->trial.file->desc->name, ret->status);
 	return false;
 }
 
@@ -111,7 +119,6 @@ page_at(struct search *s, size_t n, const char *url, bool is_shared)
 	s->pages[s->count] = (struct page){ .url = NULL };
 	if (fetch(s, url, &s->pages[s->count]))
 		return &s->pages[s->count++];
-	mem_free(s->pages[s->count].body);
 	trial_close(&s->live);
 	return NULL;
 }
@@ -121,8 +128,8 @@ static const char *
 search_task(struct search *s, const struct request *first,
     struct find_pages *found)
 {
-	const char		*headers[] = { NULL }, *url = first->url;
-	const struct page	*p;
+	const char *headers[] = { NULL }, *url = first->url;
+	const struct page *p;
 
 	while (url != NULL) {
 		if ((p = page_at(s, found->pages, url,
@@ -139,50 +146,41 @@ search_task(struct search *s, const struct request *first,
 	}
 	if (found->hit.request_id != NULL)
 		return NULL;
-	return found->is_ambiguous ? "several" : found->pages > 0 ? "none" :
-	    "failed";
-}
-
-static void
-put_member(struct buf *out, const char *name, const char *value)
-{
-	if (value != NULL && buf_printf(out, ",\"%s\":", name) == 0)
-		(void)text_put_json(out, value, strlen(value));
+	if (found->is_ambiguous)
+		return "several";
+	return found->pages > 0 ? "none" : "failed";
 }
 
 static void
 put_task(struct search *s, struct buf *out)
 {
-	struct find_pages	 found = { .next_url = NULL };
-	struct request		 first = { 0 };
-	struct buf		 echo;
-	const char		*miss = "failed";
+	SCOPED(find_pages_done) struct find_pages found = {};
+	SCOPED(request_done) struct request first = {};
+	SCOPED_BUF struct buf echo = { .max = FOUND_MAX };
+	const char *miss = "failed";
 
-	buf_init(&echo, FOUND_MAX);
 	if (s->live != NULL && !build(s, NULL, &first))
-		goto out;
+		return;
 	if (s->live != NULL &&
 	    provider_find_echo(s->trial.provider, &echo) == 0)
 		miss = search_task(s, &first, &found);
-	(void)buf_printf(out, "%s{\"id\":%lld,\"attempt\":%d",
-	    buf_left(out) > 1 ? "," : "", (long long)s->trial.task.task,
-	    s->trial.task.attempt);
-	put_member(out, "miss", s->is_denied ? "denied" : miss);
+	jout_object(out, NULL);
+	jout_int(out, "id", s->trial.task.task);
+	jout_int(out, "attempt", s->trial.task.attempt);
+	jout_optional(out, "miss", s->is_denied ? "denied" : miss);
 	if (found.next_url == NULL)
-		put_member(out, "lookalikes", found.lookalikes);
+		jout_optional(out, "lookalikes", found.lookalikes);
 	if (miss == NULL) {
-		put_member(out, "request_id", found.hit.request_id);
-		put_member(out, "poll_url", found.hit.poll_url);
-		put_member(out, "result_url", found.hit.result_url);
-		put_member(out, "cancel_url", found.hit.cancel_url);
-		put_member(out, "echo", buf_left(&echo) > 1 ? buf_text(&echo) :
-		    buf_left(&echo) > 0 ? "[]" : NULL);
+		jout_optional(out, "request_id", found.hit.request_id);
+		jout_optional(out, "poll_url", found.hit.poll_url);
+		jout_optional(out, "result_url", found.hit.result_url);
+		jout_optional(out, "cancel_url", found.hit.cancel_url);
+		if (buf_left(&echo) > 1)
+			jout_string(out, "echo", buf_text(&echo));
+		else if (buf_left(&echo) > 0)
+			jout_string(out, "echo", "[]");
 	}
-	(void)buf_putc(out, '}');
-out:
-	buf_done(&echo);
-	request_done(&first);
-	find_pages_done(&found);
+	jout_end_object(out);
 }
 
 /* Points the search at a row's task; false if its provider has no list. */
@@ -228,24 +226,22 @@ turn_to(struct search *s, const PGresult *res, int row)
 static char *
 search_all(struct cli *cli, const char *ids)
 {
-	struct search	 s = { .trial = { .cli = cli, .conf = cli->conf } };
-	PGresult	*res = db_query(cli, sql_search_tasks, 1, &ids);
-	struct buf	 out;
+	struct search s = { .trial = { .cli = cli, .conf = cli->conf } };
+	SCOPED_ROWS PGresult *res = db_query(cli, sql_search_tasks, 1, &ids);
+	SCOPED_BUF struct buf out = { .max = FOUND_MAX };
 
 	if (res == NULL)
 		return NULL;
-	buf_init(&out, FOUND_MAX);
-	(void)buf_putc(&out, '[');
+	jout_array(&out, NULL);
 	for (int i = 0; cli->conf != NULL && i < PQntuples(res); i++)
 		if (guest_has_key_for(cli, db_text(res, i, "id")) &&
 		    turn_to(&s, res, i))
 			put_task(&s, &out);
 	forget_pages(&s);
 	trial_close(&s.live);
-	PQclear(res);
-	if (buf_putc(&out, ']') == 0)
+	jout_end_array(&out);
+	if (buf_status(&out) == 0)
 		return buf_steal(&out, NULL);
-	buf_done(&out);
 	cli_fail(cli, NULL, "out of memory");
 	return NULL;
 }
@@ -254,8 +250,8 @@ PGresult *
 search_adopt(struct cli *cli, const char *ids, const struct retry_options *o,
     const char *cost, const char *currency)
 {
-	char		*found = search_all(cli, ids);
-	PGresult	*res;
+	SCOPED_TEXT char *found = search_all(cli, ids);
+	PGresult *res;
 
 	if (found == NULL)
 		return NULL;
@@ -267,23 +263,26 @@ search_adopt(struct cli *cli, const char *ids, const struct retry_options *o,
 	    (const char *[]){ found, o->actor, o->note, cost, currency });
 	if (o->is_dry)
 		PQclear(PQexec(cli->db, "ROLLBACK"));
-	mem_free(found);
 	return res;
 }
 
 int
 search_for_console(struct cli *cli)
 {
-	char	*line = NULL, *found = NULL;
-	size_t	 cap = 0;
-	int	 rc = db_open(cli);
+	SCOPED_LINE char *line = NULL;
+	size_t cap = 0;
+	int rc;
 
-	if (rc == 0 && cli->conf != NULL)
-		rc = service_drop(cli, cli->conf);
-	if (rc == 0 && (getline(&line, &cap, stdin) < 0 ||
-	    (found = search_all(cli, line)) == NULL || puts(found) < 0))
-		rc = EXIT_CODE_FAILED;
-	free(line);
-	mem_free(found);
-	return rc;
+	if ((rc = db_open(cli)) != 0)
+		return rc;
+	if (cli->conf != NULL && (rc = service_drop(cli, cli->conf)) != 0)
+		return rc;
+	if (getline(&line, &cap, stdin) < 0)
+		return EXIT_CODE_FAILED;
+
+	SCOPED_TEXT char *found = search_all(cli, line);
+
+	if (found == NULL || puts(found) < 0)
+		return EXIT_CODE_FAILED;
+	return 0;
 }
