@@ -5,12 +5,13 @@
  * application would then take the mock's results for real ones.
  */
 #include <ctype.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/lib/report/report.h"
 #include "frontend/sandbox/sandbox.h"
 
@@ -85,40 +86,28 @@ addresses_choose(struct site *s, const struct sandbox_settings *own)
 	    SANDBOX_CONSOLE_PORT));
 }
 
-static int
-put_variable(struct buf *text, const char *name, const char *value)
-{
-	char	*quoted = words_quote(value);
-	int	 rc = EXIT_CODE_FAILED;
-
-	if (quoted != NULL &&
-	    buf_printf(text, "export %s=%s\n", name, quoted) == 0)
-		rc = 0;
-	mem_free(quoted);
-	return rc;
-}
-
 int
 addresses_publish(const struct site *s, const char *key)
 {
-	char			 url[32];
+	char url[32];
 	const char *const	 variables[][2] = {
 		{ "PAYONCE_URL", url }, { "PAYONCE_KEY", key },
 		{ "PAYONCE_CONF", s->conf }, { "PAYONCE_CONSOLE", s->console },
 		{ "PAYONCE_DATABASE", s->conninfo } };
-	const size_t		 count = sizeof(variables) / sizeof(*variables);
-	struct buf		 text;
-	int			 rc = 0;
+	SCOPED_BUF struct buf text = { .max = ENV_MAX };
 
 	(void)snprintf(url, sizeof(url), "http://" LOOPBACK "%d",
 	    s->gateway_port);
-	buf_init(&text, ENV_MAX);
-	for (size_t i = 0; rc == 0 && i < count; i++)
-		rc = put_variable(&text, variables[i][0], variables[i][1]);
-	if (rc == 0)
-		rc = directory_write(s, ENV_FILE, buf_text(&text));
-	buf_done(&text);
-	return rc;
+	for (size_t i = 0; i < countof(variables); i++) {
+		SCOPED_TEXT char *quoted = words_quote(variables[i][1]);
+
+		if (quoted == NULL)
+			return EXIT_CODE_FAILED;
+		buf_printf(&text, "export %s=%s\n", variables[i][0], quoted);
+	}
+	if (buf_status(&text) != 0)
+		return EXIT_CODE_FAILED;
+	return directory_write(s, ENV_FILE, buf_text(&text));
 }
 
 void

@@ -14,6 +14,7 @@
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/parse.h"
 #include "frontend/lib/command/settings_file.h"
 #include "frontend/lib/report/report.h"
@@ -42,57 +43,56 @@ resolve(const char *settings, const char *path, char ret[SITE_PATH_MAX])
 static int
 read_one(const struct cli *cli, const char *path, struct sandbox_settings *own)
 {
-	struct buf	*files = &own->providers;
-	char		 error[DECODE_ERROR_MAX];
-	char		*text = settings_file_read(path, error);
-	int		 rc;
+	struct buf *files = &own->providers;
+	char error[DECODE_ERROR_MAX];
+	char *text = settings_file_read(path, error);
 
 	if (text == NULL) {
 		cli_fail(cli, NULL, "%s: %s", path, error);
 		return EXIT_CODE_FAILED;
 	}
-	rc = buf_put(files, base_name(path), strlen(base_name(path)) + 1);
-	if (rc == 0)
-		rc = buf_put(files, text, strlen(text) + 1);
-	if (rc == 0)
-		rc = buf_puts(&own->original, text);
+	buf_put(files, base_name(path), strlen(base_name(path)) + 1);
+	buf_put(files, text, strlen(text) + 1);
+	buf_puts(&own->original, text);
 	settings_file_free(text);
-	return rc == 0 ? 0 : EXIT_CODE_FAILED;
+	if (buf_status(files) != 0 || buf_status(&own->original) != 0)
+		return EXIT_CODE_FAILED;
+	return 0;
 }
 
 static int
 read_pattern(const struct cli *cli, const char *pattern,
     struct sandbox_settings *own)
 {
-	char	 path[SITE_PATH_MAX];
-	glob_t	 found = { 0 };
-	int	 rc = 0;
+	char path[SITE_PATH_MAX];
+	SCOPED(globfree) glob_t found = {};
 
 	resolve(own->path, pattern, path);
 	(void)glob(path, 0, NULL, &found);
-	for (size_t i = 0; rc == 0 && i < found.gl_pathc; i++)
-		rc = read_one(cli, found.gl_pathv[i], own);
-	globfree(&found);
-	return rc;
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		if (read_one(cli, found.gl_pathv[i], own) != 0)
+			return EXIT_CODE_FAILED;
+	return 0;
 }
 
 int
 provider_files_read(const struct cli *cli, const struct parse *p,
     struct sandbox_settings *own)
 {
-	const unsigned int	 count = cfg_size(p->cfg, "providers");
-	char			 path[SITE_PATH_MAX];
-	int			 rc = 0;
+	const unsigned int count = cfg_size(p->cfg, "providers");
+	char path[SITE_PATH_MAX];
 
-	for (unsigned int i = 0; rc == 0 && i < count; i++)
-		rc = read_pattern(cli, cfg_getnstr(p->cfg, "providers", i),
-		    own);
-	if (rc == 0 && own->is_service && buf_left(&own->providers) == 0)
-		rc = read_pattern(cli, "providers.d/*.conf", own);
-	if (rc != 0)
-		return rc;
+	for (unsigned int i = 0; i < count; i++)
+		if (read_pattern(cli, cfg_getnstr(p->cfg, "providers", i),
+		    own) != 0)
+			return EXIT_CODE_FAILED;
+	if (own->is_service && buf_left(&own->providers) == 0 &&
+	    read_pattern(cli, "providers.d/*.conf", own) != 0)
+		return EXIT_CODE_FAILED;
 	resolve(own->path, CONF_PRICES, path);
-	rc = fd_read_file(path, CONF_PRICES_MAX, &own->prices, NULL);
+
+	const int rc = fd_read_file(path, CONF_PRICES_MAX, &own->prices, NULL);
+
 	if (rc == 0 || (rc == PO_EIO && errno == ENOENT))
 		return 0;
 	cli_fail(cli, NULL, "%s: %s", path, po_strerrno(rc));
@@ -128,42 +128,42 @@ is_replaced(const struct buf *files, const char *shipped)
 static bool
 link_shipped(const char *from, const char *to, const struct buf *files)
 {
-	char	 path[SITE_PATH_MAX + NAME_MAX];
-	glob_t	 found = { 0 };
-	bool	 is_ok = true;
+	char path[SITE_PATH_MAX + NAME_MAX];
+	SCOPED(globfree) glob_t found = {};
 
 	(void)snprintf(path, sizeof(path), "%s/*.conf", from);
 	(void)glob(path, 0, NULL, &found);
-	for (size_t i = 0; is_ok && i < found.gl_pathc; i++) {
-		const char	*name = base_name(found.gl_pathv[i]);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		const char *name = base_name(found.gl_pathv[i]);
 
 		(void)snprintf(path, sizeof(path), "%s/shipped-%s", to, name);
-		if (!is_replaced(files, name))
-			is_ok = symlink(found.gl_pathv[i], path) == 0;
+		if (!is_replaced(files, name) &&
+		    symlink(found.gl_pathv[i], path) != 0)
+			return false;
 	}
-	globfree(&found);
-	return is_ok;
+	return true;
 }
 
 /* They are written at each start, and so need no fsync. */
 static bool
 write_copies(const char *to, const struct buf *files)
 {
-	const char	*end = buf_text(files) + buf_left(files), *text;
-	char		 path[SITE_PATH_MAX + NAME_MAX];
-	int		 n = 0;
+	const char *end = buf_text(files) + buf_left(files), *text;
+	char path[SITE_PATH_MAX + NAME_MAX];
+	int n = 0;
 
 	for (const char *at = buf_text(files); at < end; at = next_text(text)) {
-		FILE	*file;
-		bool	 is_ok;
-
 		text = next_text(at);
 		(void)snprintf(path, sizeof(path), "%s/%03d-%.*s.conf", to, n++,
 		    (int)strcspn(at, "."), at);
-		file = fopen(path, "we");
+
+		FILE *file = fopen(path, "we");
+
 		if (file == NULL)
 			return false;
-		is_ok = fputs(text, file) != EOF;
+
+		const bool is_ok = fputs(text, file) != EOF;
+
 		if (fclose(file) != 0 || !is_ok)
 			return false;
 	}
@@ -173,7 +173,7 @@ write_copies(const char *to, const struct buf *files)
 int
 provider_files_write(struct site *s, const struct sandbox_settings *own)
 {
-	char	 copies[SITE_PATH_MAX];
+	char copies[SITE_PATH_MAX];
 
 	if (own->prices != NULL &&
 	    directory_write(s, CONF_PRICES, own->prices) != 0)
@@ -189,5 +189,5 @@ provider_files_write(struct site *s, const struct sandbox_settings *own)
 	}
 	mem_free(s->place.providers);
 	s->place.providers = mem_strdup(copies);
-	return s->place.providers != NULL ? 0 : EXIT_CODE_FAILED;
+	return 0;
 }

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/codec.h"
-#include "common/mem.h"
+#include "common/scope.h"
 #include "common/statedir/sandbox.h"
 #include "conf/conf.h"
 #include "frontend/sandbox/sandbox.h"
@@ -23,18 +23,18 @@ enum { WEBHOOK_SECRET_BYTES = 24 };
 static int
 write_key(const struct site *s, const char *name)
 {
-	char		 file[NAME_MAX], path[SITE_PATH_MAX], *old = NULL;
-	struct stat	 st;
-	bool		 is_written;
+	char file[NAME_MAX], path[SITE_PATH_MAX];
+	SCOPED_TEXT char *old = NULL;
+	struct stat st;
 
 	(void)snprintf(file, sizeof(file), "secrets/%s", name);
 	/* A link may lead to a service's secret. */
 	if (lstat(directory_path(s, file, path), &st) == 0 &&
 	    S_ISREG(st.st_mode))
 		old = directory_read(s, file);
-	is_written = old != NULL && strcmp(old, MOCK_KEY) == 0;
-	mem_free(old);
-	return is_written ? 0 : directory_write(s, file, MOCK_KEY);
+	if (old != NULL && strcmp(old, MOCK_KEY) == 0)
+		return 0;
+	return directory_write(s, file, MOCK_KEY);
 }
 
 /* It lasts through a restart, since the application has a copy. */
@@ -65,12 +65,11 @@ secrets_read_key(const struct site *s)
 static int
 write_gateway_key(const struct site *s)
 {
-	char	*old = secrets_read_key(s), key[64];
+	SCOPED_TEXT char *old = secrets_read_key(s);
+	char key[64];
 
-	if (old != NULL) {
-		mem_free(old);
+	if (old != NULL)
 		return 0;
-	}
 	(void)snprintf(key, sizeof(key), "sandbox-%08x%08x%08x\n", arc4random(),
 	    arc4random(), arc4random());
 	return directory_write(s, "secrets/" SANDBOX_KEY_NAME, key);
@@ -79,13 +78,19 @@ write_gateway_key(const struct site *s)
 int
 secrets_write(const struct site *s, const struct conf *conf)
 {
-	int	 rc = write_gateway_key(s);
+	int rc;
 
-	for (size_t i = 0; rc == 0 && i < conf->nproviders; i++)
-		rc = write_key(s,
-		    provider_secret_name(conf->providers[i].provider));
-	for (size_t i = 0; rc == 0 && i < conf->nkinds; i++)
-		if (conf->kinds[i].is_webhook)
-			rc = write_webhook_secret(s, conf->kinds[i].name);
-	return rc;
+	if ((rc = write_gateway_key(s)) != 0)
+		return rc;
+	for (size_t i = 0; i < conf->nproviders; i++) {
+		const struct provider *p = conf->providers[i].provider;
+
+		if ((rc = write_key(s, provider_secret_name(p))) != 0)
+			return rc;
+	}
+	for (size_t i = 0; i < conf->nkinds; i++)
+		if (conf->kinds[i].is_webhook &&
+		    (rc = write_webhook_secret(s, conf->kinds[i].name)) != 0)
+			return rc;
+	return 0;
 }

@@ -6,9 +6,11 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/decode.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/statedir/sandbox.h"
 #include "conf/parse.h"
 #include "frontend/lib/command/settings_file.h"
@@ -154,19 +156,18 @@ keep_original(struct sandbox_settings *own, const struct parse *p,
     const char *text)
 {
 	static const char *const servers[] = { "gateway", "console", NULL };
-	int	 rc = buf_puts(&own->original, text);
 
-	for (const char *const *name = servers; rc == 0 && *name != NULL;
-	    name++) {
-		const char	*listen = NULL;
+	buf_puts(&own->original, text);
+	for (const char *const *name = servers; *name != NULL; name++) {
+		const char *listen = NULL;
 
 		if (cfg_size(p->cfg, *name) > 0)
 			listen = parse_text(cfg_getsec(p->cfg, *name),
 			    "listen");
 		if (listen != NULL)
-			rc = buf_printf(&own->original, "%s\n", listen);
+			buf_printf(&own->original, "%s\n", listen);
 	}
-	return rc;
+	return buf_status(&own->original);
 }
 
 static int
@@ -189,10 +190,10 @@ take_text(const struct cli *cli, struct sandbox_settings *own,
 static int
 read_file(const struct cli *cli, struct sandbox_settings *own)
 {
-	struct problems	 problems;
-	struct parse	 p = { .cfg = NULL };
-	char		*text, *error;
-	int		 rc = EXIT_CODE_FAILED;
+	struct problems problems;
+	struct parse p = { .cfg = NULL };
+	char *text, *error;
+	int rc = EXIT_CODE_FAILED;
 
 	problems_init(&problems);
 	text = parse_read(own->path, &problems);
@@ -200,7 +201,7 @@ read_file(const struct cli *cli, struct sandbox_settings *own)
 		(void)parse_content(own->path, text, true, &problems, &p);
 	if (problems_end(&problems, &error) != 0 || text == NULL) {
 		cli_fail(cli, "correct that file", "%s",
-		    error != NULL ? error : "out of memory");
+		    text_or(error, "out of memory"));
 	} else {
 		rc = take_text(cli, own, &p, text);
 	}
@@ -214,9 +215,8 @@ static int
 add_webhook(const struct cli *cli, struct sandbox_settings *own,
     const char *option)
 {
-	const char	*url = strchrnul(option, '=');
-	char		 name[64], *keys;
-	int		 rc = EXIT_CODE_FAILED;
+	const char *url = strchrnul(option, '=');
+	char name[64];
 
 	(void)snprintf(name, sizeof(name), "%.*s", (int)(url - option), option);
 	if (*url == '=')
@@ -228,18 +228,18 @@ add_webhook(const struct cli *cli, struct sandbox_settings *own,
 		    "a name and a URL on loopback, found \"%.200s\"", option);
 		return EXIT_CODE_USAGE;
 	}
-	keys = mem_printf("url = '%s'", url);
-	if (keys != NULL &&
-	    statement_add_keys(&own->text, "webhook", name, keys) == 0)
-		rc = 0;
-	mem_free(keys);
-	return rc;
+
+	SCOPED_TEXT char *keys = mem_printf("url = '%s'", url);
+
+	if (statement_add_keys(&own->text, "webhook", name, keys) != 0)
+		return EXIT_CODE_FAILED;
+	return 0;
 }
 
 int
 sandbox_settings_read(struct cli *cli, struct sandbox_settings *own)
 {
-	int	 rc = 0;
+	int rc;
 
 	buf_init(&own->text, (size_t)2 * SETTINGS_FILE_MAX);
 	buf_init(&own->original, PROVIDERS_MAX);
@@ -247,13 +247,14 @@ sandbox_settings_read(struct cli *cli, struct sandbox_settings *own)
 	buf_init(&own->local, SETTINGS_FILE_MAX);
 	buf_init(&own->withheld, SETTINGS_FILE_MAX);
 	buf_init(&own->providers, PROVIDERS_MAX);
-	if (own->path != NULL)
-		rc = read_file(cli, own);
-	if (rc == 0)
-		rc = programs_check(cli, own);
-	for (const char **w = own->webhooks; rc == 0 && *w != NULL; w++)
-		rc = add_webhook(cli, own, *w);
-	return rc;
+	if (own->path != NULL && (rc = read_file(cli, own)) != 0)
+		return rc;
+	if ((rc = programs_check(cli, own)) != 0)
+		return rc;
+	for (const char **w = own->webhooks; *w != NULL; w++)
+		if ((rc = add_webhook(cli, own, *w)) != 0)
+			return rc;
+	return 0;
 }
 
 void
