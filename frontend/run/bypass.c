@@ -6,7 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/run/preload.h"
 #include "frontend/run/protect_advice.h"
 #include "provider/auth_token.h"
@@ -30,19 +32,22 @@ struct hosts {
 static int
 compare_hosts(const void *x, const void *y)
 {
-	const struct host	*a = x, *b = y;
+	const struct host *a = x, *b = y;
 
-	return a->posts != b->posts ? (a->posts < b->posts) * 2 - 1 :
-	    strcmp(a->name, b->name);
+	if (a->posts != b->posts)
+		return a->posts < b->posts ? 1 : -1;
+	return strcmp(a->name, b->name);
 }
 
 FILE *
 bypass_open_note(const struct attempt *a, const char *name)
 {
-	char	 path[PATH_MAX + 16];
+	char path[PATH_MAX + 16];
 
+	if (a->notes[0] == '\0')
+		return NULL;
 	(void)snprintf(path, sizeof(path), "%s/%s", a->notes, name);
-	return a->notes[0] != '\0' ? fopen(path, "re") : NULL;
+	return fopen(path, "re");
 }
 
 /*
@@ -52,9 +57,9 @@ bypass_open_note(const struct attempt *a, const char *name)
 static void
 read_hosts(const struct attempt *a, struct hosts *h)
 {
-	char	 name[HOST_LEN], *tab;
-	size_t	 i;
-	FILE	*file = bypass_open_note(a, ".hosts");
+	char name[HOST_LEN], *tab;
+	size_t i;
+	SCOPED_FILE FILE *file = bypass_open_note(a, ".hosts");
 
 	if (file == NULL)
 		return;
@@ -74,23 +79,20 @@ read_hosts(const struct attempt *a, struct hosts *h)
 		if (i < h->count)
 			h->list[i].posts++;
 	}
-	(void)fclose(file);
 }
 
 bool
 bypass_has_hosts(const struct attempt *a)
 {
-	struct hosts	 hosts = { .count = 0 };
-	FILE		*channels = bypass_open_note(a, ".channels");
+	struct hosts hosts = { .count = 0 };
+	SCOPED_FILE FILE *channels = bypass_open_note(a, ".channels");
 
 	if (channels == NULL)
 		channels = bypass_open_note(a, ".bun-fetch");
-	if (channels == NULL) {
-		read_hosts(a, &hosts);
-		return hosts.count > 0;
-	}
-	(void)fclose(channels);
-	return true;
+	if (channels != NULL)
+		return true;
+	read_hosts(a, &hosts);
+	return hosts.count > 0;
 }
 
 void
@@ -111,19 +113,18 @@ bypass_warn_hosts(const struct attempt *a)
 static void
 print_hosts(const struct attempt *a)
 {
-	struct hosts	 hosts = { .count = 0 };
-	size_t		 shown;
+	struct hosts hosts = { .count = 0 };
 
 	read_hosts(a, &hosts);
 	if (hosts.count == 0)
 		return;
 	qsort(hosts.list, hosts.count, sizeof(*hosts.list), compare_hosts);
-	shown = hosts.count < HOSTS_SHOWN ? hosts.count : HOSTS_SHOWN;
 	(void)fputs("payonce: POSTs with a key went past payonce to", stderr);
-	for (size_t i = 0; i < shown; i++)
-		(void)fprintf(stderr, "%s %s (%lld)", i > 0 ? "," : "",
+	for (size_t i = 0; i < hosts.count && i < HOSTS_SHOWN; i++)
+		(void)fprintf(stderr, "%s %s (%lld)", text_if(i > 0, ","),
 		    hosts.list[i].name, hosts.list[i].posts);
-	(void)fputs(hosts.count > shown ? " and other hosts." : ".", stderr);
+	(void)fprintf(stderr, "%s.",
+	    text_if(hosts.count > HOSTS_SHOWN, " and other hosts"));
 	if (a->owns_sandbox)
 		(void)fputc('\n', stderr);
 	else
@@ -134,19 +135,18 @@ print_hosts(const struct attempt *a)
 static void
 print_bun_fetch(const struct attempt *a)
 {
-	FILE	*file = bypass_open_note(a, ".bun-fetch");
-	char	 path[PATH_MAX], *shown = NULL;
+	SCOPED_FILE FILE *file = bypass_open_note(a, ".bun-fetch");
+	SCOPED_TEXT char *shown = NULL;
+	char path[PATH_MAX];
 
 	if (file == NULL)
 		return;
 	if (fgets(path, sizeof(path), file) != NULL)
 		shown = term_clean(path);
-	(void)fclose(file);
 	(void)fprintf(stderr, "payonce: warning: %s mentions Bun.fetch, whose "
 	    "calls payonce cannot see. If they go to a vendor's own address, "
 	    "no limit counts them, and a rerun buys them again. Use the global "
-	    "fetch instead.\n", shown != NULL ? shown : "the program");
-	mem_free(shown);
+	    "fetch instead.\n", text_or(shown, "the program"));
 }
 
 bool
@@ -175,7 +175,7 @@ bypass_warn_silence(struct attempt *a)
 static void
 print_uncompared(const struct attempt *a)
 {
-	const long long	 n = report_count(a, "uncompared");
+	const long long n = report_count(a, "uncompared");
 
 	if (n == 0)
 		return;
@@ -183,13 +183,13 @@ print_uncompared(const struct attempt *a)
 	    "compared, because payonce has not seen the bytes at every start. "
 	    "If an earlier release has recorded such a file, its calls get the "
 	    "old results until --redo TASK. Otherwise each start buys them.\n",
-	    n, n == 1 ? " was" : "s were");
+	    n, plural(n, " was", "s were"));
 }
 
 bool
 bypass_print(const struct attempt *a)
 {
-	char	 runtime[TEXT_MAX];
+	char runtime[TEXT_MAX];
 
 	if (a->own == NULL && a->notes[0] == '\0')
 		return false;
@@ -200,11 +200,11 @@ bypass_print(const struct attempt *a)
 	if (*text_of(report_member(a, "without_preload"), "", runtime) != '\0')
 		(void)fprintf(stderr, "payonce: warning: a %s process ran "
 		    "without the preload, so payonce has seen only its calls "
-		    "to a base URL.%s\n", runtime, a->notes[0] == '\0' ? "" :
+		    "to a base URL.%s\n", runtime, text_if(a->notes[0] != '\0',
 		    " A command that sets PYTHONPATH, NODE_OPTIONS or "
 		    "BUN_OPTIONS must keep the old value, as in "
 		    "PYTHONPATH=$PYTHONPATH:src, and Python must run without "
-		    "-I, -E and -S.");
+		    "-I, -E and -S."));
 	else if (!bypass_is_preloaded(a) && a->exposed != NULL)
 		(void)fprintf(stderr, "payonce: warning: no process loaded the "
 		    "preload, and the program had the vendor's own key in %s. "

@@ -3,10 +3,15 @@
  * cannot divert: gRPC, WebSockets, and the clients that Bun has built in.  They
  * also name the other services to which the program has passed a placeholder.
  */
+#include <sys/param.h>
+
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
+#include "common/text.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/run/keyring.h"
@@ -49,19 +54,19 @@ static void
 blame(const struct conf *conf, const char *host, const char *header,
     const char *vendor, bool is_blamed[SDKS])
 {
-	const struct sdk	*all = sdks_list();
-	int			 fits[SDKS], best = 0;
-	size_t			 n;
+	const struct sdk *all = sdks_list();
+	int fits[SDKS], best = 0;
+	size_t n;
 
 	for (n = 0; n < SDKS && all[n].vendor != NULL; n++) {
-		const struct ring_key	*k = keyring_find(all[n].vendor);
+		const struct ring_key *k = keyring_find(all[n].vendor);
+		const bool is_candidate = vendor[0] == '\0' ? k->is_replaced :
+		    text_is_same(vendor, all[n].vendor);
 
 		fits[n] = -1;
-		if (sdks_find_key(all[n].vendor) == &all[n] &&
-		    (vendor[0] == '\0' ? k->is_replaced :
-		    strcmp(vendor, all[n].vendor) == 0))
+		if (is_candidate && sdks_find_key(all[n].vendor) == &all[n])
 			fits[n] = rate(conf, all[n].vendor, host, header);
-		best = fits[n] > best ? fits[n] : best;
+		best = MAX(best, fits[n]);
 	}
 	while (n-- > 0)
 		is_blamed[n] |= fits[n] == best;
@@ -75,21 +80,23 @@ static void
 read_notes(const struct attempt *a, FILE *file, struct buf *shown,
     struct buf *services, bool is_blamed[SDKS])
 {
-	struct conf	*conf = NULL;
-	char		 line[TEXT_MAX], one[2 * TEXT_MAX], *rest;
-	char		*error = NULL;
-	const char	*host, *how, *header, *vendor;
-	struct buf	*list;
+	SCOPED(conf_free) struct conf *conf = NULL;
+	SCOPED_TEXT char *error = NULL;
+	char line[TEXT_MAX], one[2 * TEXT_MAX];
 
 	if (a->own != NULL)
 		(void)conf_load(a->own->conf, &conf, &error);
-	while ((rest = fgets(line, sizeof(line), file)) != NULL) {
-		host = strsep(&rest, "\t");
-		how = strsep(&rest, "\t");
-		header = strsep(&rest, "\t");
-		if ((vendor = strsep(&rest, "\n")) == NULL)
+	for (char *rest; (rest = fgets(line, sizeof(line), file)) != NULL;) {
+		const char *host = strsep(&rest, "\t");
+		const char *how = strsep(&rest, "\t");
+		const char *header = strsep(&rest, "\t");
+		const char *vendor = strsep(&rest, "\n");
+
+		if (vendor == NULL)
 			continue;
-		list = how[0] != '\0' ? shown : services;
+
+		struct buf *list = how[0] != '\0' ? shown : services;
+
 		if (how[0] != '\0')
 			(void)snprintf(one, sizeof(one), ", %s (%s)", host,
 			    how);
@@ -102,40 +109,35 @@ read_notes(const struct attempt *a, FILE *file, struct buf *shown,
 		if (header[0] != '\0')
 			blame(conf, host, header, vendor, is_blamed);
 	}
-	conf_free(&conf);
-	mem_free(error);
 }
 
 void
 channels_print(const struct attempt *a)
 {
-	FILE		*file = bypass_open_note(a, ".channels");
-	struct buf	 shown, services;
-	bool		 is_blamed[SDKS] = { false };
-	char		*text;
+	SCOPED_FILE FILE *file = bypass_open_note(a, ".channels");
+	SCOPED_BUF struct buf shown = { .max = SHOWN_MAX };
+	SCOPED_BUF struct buf services = { .max = SHOWN_MAX };
+	bool is_blamed[SDKS] = {};
 
 	if (file == NULL)
 		return;
-	buf_init(&shown, SHOWN_MAX);
-	buf_init(&services, SHOWN_MAX);
 	read_notes(a, file, &shown, &services, is_blamed);
-	(void)fclose(file);
-	if (buf_left(&shown) > 0 &&
-	    (text = term_clean(buf_text(&shown) + 2)) != NULL) {
+	if (buf_left(&shown) > 0) {
+		SCOPED_TEXT char *text = term_clean(buf_text(&shown) + 2);
+
 		(void)fprintf(stderr, "payonce: warning: connections went past "
 		    "payonce to %s. It cannot protect those: no limit counts "
 		    "their calls, and a rerun buys them again, with the calls "
-		    "that build on them.%s\n", text, strstr(text, "Bun)") !=
-		    NULL ? " Under Bun, only the global fetch is protected; "
-		    "use that, or Node.js." : "");
-		mem_free(text);
+		    "that build on them.%s\n", text,
+		    text_if(strstr(text, "Bun)") != NULL, " Under Bun, only "
+		    "the global fetch is protected; use that, or Node.js."));
 	}
-	if (buf_left(&services) > 0 &&
-	    (text = term_clean(buf_text(&services) + 2)) != NULL) {
+	if (buf_left(&services) > 0) {
+		SCOPED_TEXT char *text = term_clean(buf_text(&services) + 2);
+
 		(void)fprintf(stderr, "payonce: warning: the program has sent "
 		    "payonce's placeholder for a key to %s. A vendor refuses "
 		    "it.\n", text);
-		mem_free(text);
 	}
 	for (size_t i = 0; i < SDKS && !a->choices.only_replays; i++) {
 		if (!is_blamed[i])
@@ -145,6 +147,4 @@ channels_print(const struct attempt *a)
 			    "a key, which a vendor refuses.\n", stderr);
 		keep_advice_print_key(a, &sdks_list()[i]);
 	}
-	buf_done(&shown);
-	buf_done(&services);
 }

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -23,7 +24,7 @@ static const int	passed[] = { SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1,
 static void
 become(const struct cli *cli, char **argv, const sigset_t *mask, pid_t parent)
 {
-	int	 error;
+	int error;
 
 	/* SIGKILL can be passed on only by the kernel. */
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -33,7 +34,7 @@ become(const struct cli *cli, char **argv, const sigset_t *mask, pid_t parent)
 		_exit(CANNOT_EXECUTE);
 	}
 	/* A signal that is already pending must not reach our handler. */
-	for (size_t i = 0; i < sizeof(passed) / sizeof(*passed); i++)
+	for (size_t i = 0; i < countof(passed); i++)
 		if (signal(passed[i], SIG_DFL) == SIG_IGN)
 			(void)signal(passed[i], SIG_IGN);
 	(void)sigprocmask(SIG_SETMASK, mask, NULL);
@@ -80,17 +81,17 @@ note_signal(struct attempt *a, int sig)
 int
 command_run(struct attempt *a, char **argv, bool *ret_is_killed)
 {
-	const struct cli	*cli = a->cli;
-	const struct timespec	 now = { 0 };
-	const pid_t		 parent = getpid();
-	sigset_t		 set, before;
-	siginfo_t		 info;
-	pid_t			 pid;
-	int			 status = -1;
+	const struct cli *cli = a->cli;
+	const struct timespec now = { 0 };
+	const pid_t parent = getpid();
+	sigset_t set, before;
+	siginfo_t info;
+	pid_t pid;
+	int status = -1;
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
-	for (size_t i = 0; i < sizeof(passed) / sizeof(*passed); i++)
+	for (size_t i = 0; i < countof(passed); i++)
 		(void)sigaddset(&set, passed[i]);
 	(void)signal(SIGCHLD, SIG_DFL);
 	(void)sigprocmask(SIG_BLOCK, &set, &before);

@@ -3,7 +3,9 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/run/keyring.h"
@@ -119,9 +121,9 @@ advise_own_key(const struct attempt *a, const struct sdk *held)
 void
 keep_advice_unknown_key(const struct attempt *a, struct jtext cause)
 {
-	char			 prefix[TEXT_MAX], vendor[TEXT_MAX];
-	const struct sdk	*held;
-	struct jtext		 account;
+	char prefix[TEXT_MAX], vendor[TEXT_MAX];
+	const struct sdk *held;
+	struct jtext account;
 
 	(void)text_of(jtext_child(cause, "path"), "", prefix);
 	account = report_find(a, "accounts", "prefix", prefix);
@@ -130,8 +132,8 @@ keep_advice_unknown_key(const struct attempt *a, struct jtext cause)
 		advise_own_key(a, held);
 	else
 		(void)fprintf(stderr, "  Let the program read its key from the "
-		    "environment.%s\n", a->own == NULL ? "" : " If it has its "
-		    "own, export that one for `payonce run`.");
+		    "environment.%s\n", text_if(a->own != NULL,
+		    " If it has its own, export that one for `payonce run`."));
 }
 
 void
@@ -169,27 +171,25 @@ keep_advice_not_mocked(const struct attempt *a, struct jtext cause)
 static char *
 make_options(const struct attempt *a, const char *prefix, const char *vendor)
 {
-	struct conf	*conf = NULL;
-	char		*error = NULL, *options = NULL;
+	SCOPED(conf_free) struct conf *conf = NULL;
+	SCOPED_TEXT char *error = NULL;
 
 	if (has_base_variable(vendor) || a->choices.skips_preload)
 		return mem_printf("--keep %s", vendor);
-	if (conf_load(a->own->conf, &conf, &error) != 0) {
-		mem_free(error);
+	if (conf_load(a->own->conf, &conf, &error) != 0)
 		return NULL;
-	}
-	for (size_t i = 0; options == NULL && i < conf->nkinds; i++) {
-		const struct conf_kind	*k = &conf->kinds[i];
-		const char		*base;
+	for (size_t i = 0; i < conf->nkinds; i++) {
+		const struct conf_kind *k = &conf->kinds[i];
 
 		if (k->account != k || strcmp(k->prefix, prefix) != 0)
 			continue;
-		base = provider_base(k->api);
-		options = mem_printf("--keep %s --keep %.*s", vendor,
+
+		const char *base = provider_base(k->api);
+
+		return mem_printf("--keep %s --keep %.*s", vendor,
 		    (int)url_origin_len(base), base);
 	}
-	conf_free(&conf);
-	return options;
+	return NULL;
 }
 
 /*
@@ -199,15 +199,17 @@ make_options(const struct attempt *a, const char *prefix, const char *vendor)
 void
 keep_advice_unreadable(const struct attempt *a, struct jtext cause)
 {
-	char		 prefix[TEXT_MAX], vendor[TEXT_MAX], *options;
-	struct jtext	 account;
+	char prefix[TEXT_MAX], vendor[TEXT_MAX];
+	struct jtext account;
 
 	(void)text_of(jtext_child(cause, "path"), "", prefix);
 	account = report_find(a, "accounts", "prefix", prefix);
 	(void)text_of(jtext_child(account, "key"), "", vendor);
 	if (vendor[0] == '\0' || a->own == NULL)
 		return;
-	options = make_options(a, prefix, vendor);
+
+	SCOPED_TEXT char *options = make_options(a, prefix, vendor);
+
 	if (options == NULL)
 		return;
 	if (is_true(report_member(a, "is_unused"))) {
@@ -219,5 +221,4 @@ keep_advice_unreadable(const struct attempt *a, struct jtext cause)
 		    "own. In this run, %s would send it directly, but also buy "
 		    "that vendor's other calls again (up to %lld).\n", options,
 		    report_count(a, "recorded"));
-	mem_free(options);
 }

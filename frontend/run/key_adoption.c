@@ -9,12 +9,13 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/codec.h"
 #include "common/fdutil.h"
-#include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/command/request.h"
@@ -39,12 +40,13 @@ static int	questions_fd = -1;
 bool
 key_adoption_open(const struct attempt *a)
 {
-	char	 path[PATH_MAX + 8];
+	char path[PATH_MAX + 8];
 
 	(void)snprintf(path, sizeof(path), "%s/.ask", a->notes);
 	/* With a writer of our own, the FIFO never reaches its end. */
-	return mkfifo(path, 0600) == 0 && (questions_fd = open(path, O_RDWR |
-	    O_NONBLOCK | O_CLOEXEC)) != -1;
+	if (mkfifo(path, 0600) == 0)
+		questions_fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
+	return questions_fd != -1;
 }
 
 int
@@ -59,14 +61,20 @@ key_adoption_fd(void)
 static bool
 is_expiring_jwt(const char *key)
 {
-	const char	*dot = strchr(key, '.');
-	char		 letters[LINE_CUT] = "", claims[LINE_CUT] = "";
-	size_t		 len = 0;
+	const char *dot = strchr(key, '.');
+	char letters[LINE_CUT] = "", claims[LINE_CUT] = "";
+	size_t len = 0;
 
 	if (strncmp(key, "eyJ", 3) != 0 || dot == NULL)
 		return false;
-	for (const char *c = dot + 1; *c != '.' && *c != '\0'; c++)
-		letters[len++] = (char)(*c == '-' ? '+' : *c == '_' ? '/' : *c);
+	for (const char *c = dot + 1; *c != '.' && *c != '\0'; c++) {
+		if (*c == '-')
+			letters[len++] = '+';
+		else if (*c == '_')
+			letters[len++] = '/';
+		else
+			letters[len++] = *c;
+	}
 	return codec_decode_base64(letters, len, (uint8_t *)claims, &len) !=
 	    0 || claims[0] != '{' || strstr(claims, "\"exp\"") != NULL;
 }
@@ -80,26 +88,28 @@ lasting_key(const char *value)
 				    "sk-ant-oat", "bedrock-api-key-" };
 	static const char *const unset[] = { "bearer", "key", "token", "none",
 				    "null", "undefined" };
-	const char		*key = value;
+	const char *key = value;
 
-	for (size_t i = 0; i < sizeof(schemes) / sizeof(*schemes); i++)
+	for (size_t i = 0; i < countof(schemes); i++)
 		if (strncasecmp(value, schemes[i], strlen(schemes[i])) == 0)
 			key = value + strlen(schemes[i]);
-	for (size_t i = 0; i < sizeof(tokens) / sizeof(*tokens); i++)
+	for (size_t i = 0; i < countof(tokens); i++)
 		if (strncmp(key, tokens[i], strlen(tokens[i])) == 0)
 			return NULL;
-	for (size_t i = 0; i < sizeof(unset) / sizeof(*unset); i++)
+	for (size_t i = 0; i < countof(unset); i++)
 		if (strcasecmp(key, unset[i]) == 0)
 			return NULL;
-	return strchr(key, ' ') != NULL || is_expiring_jwt(key) ? NULL : key;
+	if (strchr(key, ' ') != NULL || is_expiring_jwt(key))
+		return NULL;
+	return key;
 }
 
 /* Of several keys, that in the vendor's own header counts. */
 static bool
 parse(char *line, struct question *ret)
 {
-	const bool	 is_cut = strlen(line) >= LINE_CUT;
-	const char	*name, *value, *chosen = NULL;
+	const bool is_cut = strlen(line) >= LINE_CUT;
+	const char *name, *value, *chosen = NULL;
 
 	ret->id = strsep(&line, "\t");
 	ret->vendor = strsep(&line, "\t");
@@ -110,7 +120,9 @@ parse(char *line, struct question *ret)
 	    (value = strsep(&line, "\t")) != NULL)
 		if (chosen == NULL || strcmp(name, ret->header) == 0)
 			chosen = value;
-	ret->key = chosen != NULL && !is_cut ? lasting_key(chosen) : NULL;
+	ret->key = NULL;
+	if (chosen != NULL && !is_cut)
+		ret->key = lasting_key(chosen);
 	return ret->origin != NULL && ret->id[0] != '\0' &&
 	    ret->id[strspn(ret->id, "0123456789abcdef")] == '\0';
 }
@@ -155,10 +167,9 @@ bring(struct attempt *a, const struct question *q, char ret_holder[HOLDER_SIZE])
 static bool
 decide(struct attempt *a, const struct question *q)
 {
-	static bool		 is_published;
-	struct ring_key		*k = keyring_find(q->vendor);
-	enum late_result	 result;
-	char			 holder[HOLDER_SIZE] = "";
+	static bool is_published;
+	struct ring_key *k = keyring_find(q->vendor);
+	char holder[HOLDER_SIZE] = "";
 
 	if (k->state != RING_NONE)
 		return is_published || (is_published = preload_publish(a));
@@ -168,9 +179,14 @@ decide(struct attempt *a, const struct question *q)
 		k->was_refused |= keyring_is_taken(a, q->vendor, k->holder);
 		return false;
 	}
-	if (keyring_digest(q->key, k->digest) != 0 ||
-	    (result = bring(a, q, holder)) == LATE_FAILED ||
-	    (result == LATE_STORED && !keys_resume(a, q->vendor)))
+	if (keyring_digest(q->key, k->digest) != 0)
+		return false;
+
+	const enum late_result result = bring(a, q, holder);
+
+	if (result == LATE_FAILED)
+		return false;
+	if (result == LATE_STORED && !keys_resume(a, q->vendor))
 		return false;
 	if (result == LATE_TAKEN)
 		memcpy(k->holder, holder, sizeof(holder));
@@ -192,15 +208,12 @@ decide(struct attempt *a, const struct question *q)
 static bool
 is_free_at(const struct provider *p, const char *path)
 {
-	char	*uploads = NULL;
-	bool	 is_free;
+	SCOPED_TEXT char *uploads = NULL;
 
 	if (unlisted_api_classify(p, "POST", path) != UNLISTED_PAID)
 		return true;
-	is_free = unlisted_api_find_uploads(p, "POST", path, &uploads) == 0 &&
+	return unlisted_api_find_uploads(p, "POST", path, &uploads) == 0 &&
 	    uploads != NULL;
-	mem_free(uploads);
-	return is_free;
 }
 
 /* As at the gateway, a path that a provider file serves comes first. */
@@ -271,12 +284,13 @@ respond(struct attempt *a, char *line)
 void
 key_adoption_serve(struct attempt *a)
 {
-	static char	 text[2 * PIPE_BUF];
-	static size_t	 len;
-	const ssize_t	 n = read(questions_fd, text + len, sizeof(text) - len);
-	char		*end;
+	static char text[2 * PIPE_BUF];
+	static size_t len;
+	const ssize_t n = read(questions_fd, text + len, sizeof(text) - len);
+	char *end;
 
-	len += n > 0 ? (size_t)n : 0;
+	if (n > 0)
+		len += (size_t)n;
 	while ((end = memchr(text, '\n', len)) != NULL) {
 		*end++ = '\0';
 		respond(a, text);

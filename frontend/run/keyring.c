@@ -85,22 +85,22 @@ keyring_blame(const struct attempt *a, const char *value)
 bool
 keyring_begin(const struct attempt *a, const bool *is_replaced)
 {
-	void	*shared = mmap(NULL, SDKS * sizeof(*ring), PROT_READ |
-		    PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	int	 rc = 0;
+	void *shared = mmap(NULL, SDKS * sizeof(*ring), PROT_READ | PROT_WRITE,
+	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
 	if (shared == MAP_FAILED)
 		return false;
 	ring = shared;
 	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
-		struct ring_key	*k = keyring_find(s->vendor);
+		struct ring_key *k = keyring_find(s->vendor);
 
 		if (sdks_find_key(s->vendor) != s ||
 		    !keyring_is_accepted(a, s->vendor))
 			continue;
 		k->state = RING_EXPORTED;
 		k->is_replaced = is_replaced[s - sdks_list()];
-		rc |= keyring_digest(sdk_value(s->keys), k->digest);
+		if (keyring_digest(sdk_value(s->keys), k->digest) != 0)
+			return false;
 	}
-	return rc == 0;
+	return true;
 }

@@ -15,6 +15,8 @@
 
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "conf/conf.h"
 #include "conf/runs.h"
 #include "frontend/instance/site/site.h"
@@ -63,11 +65,9 @@ keys_resume(struct attempt *a, const char *vendor)
 bool
 keys_has_called(const struct attempt *a, const char *vendor)
 {
-	const struct conf_provider	*p;
-	struct conf			*conf = instance_load_conf(
-					    &a->own->options, NULL);
-	PGresult			*res = NULL;
-	bool				 is_found;
+	SCOPED(conf_free) struct conf *conf =
+	    instance_load_conf(&a->own->options, NULL);
+	SCOPED_ROWS PGresult *res = NULL;
 
 	a->cli->conf_path = a->own->conf;
 	if (conf != NULL && db_open(a->cli) == 0)
@@ -78,15 +78,19 @@ keys_has_called(const struct attempt *a, const char *vendor)
 		    "$1", 1, &a->name);
 	db_close(a->cli);
 	a->cli->conf_path = NULL;
-	is_found = res == NULL;
-	for (int row = 0; res != NULL && row < PQntuples(res); row++) {
-		p = conf_find_provider(conf, PQgetvalue(res, row, 0));
-		is_found |= strcmp(vendor, p == NULL ? PQgetvalue(res, row, 0) :
-		    provider_secret_name(p->provider)) == 0;
+	if (res == NULL)
+		return true;
+	for (int row = 0; row < PQntuples(res); row++) {
+		const char *account = PQgetvalue(res, row, 0);
+		const struct conf_provider *p =
+		    conf_find_provider(conf, account);
+
+		if (p != NULL)
+			account = provider_secret_name(p->provider);
+		if (strcmp(vendor, account) == 0)
+			return true;
 	}
-	PQclear(res);
-	conf_free(&conf);
-	return is_found;
+	return false;
 }
 
 /*
@@ -96,18 +100,20 @@ keys_has_called(const struct attempt *a, const char *vendor)
 int
 keys_withhold(const struct attempt *a)
 {
-	char	 holder[HOLDER_SIZE], *url;
-	int	 rc = 0;
+	char holder[HOLDER_SIZE];
 
 	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
 		if (sdk_variable(s->keys) == NULL || sdk_is_kept(s) ||
 		    !keyring_is_taken(a, s->vendor, holder))
 			continue;
-		url = mem_printf("%s" HELD_PREFIX "%s", a->url, s->vendor);
-		rc |= url != NULL ? sdk_redirect(s, url, KEY_WITHHELD) : -1;
-		mem_free(url);
+
+		SCOPED_TEXT char *url =
+		    mem_printf("%s" HELD_PREFIX "%s", a->url, s->vendor);
+
+		if (sdk_redirect(s, url, KEY_WITHHELD) != 0)
+			return -1;
 	}
-	return rc;
+	return 0;
 }
 
 void
@@ -148,10 +154,11 @@ keys_check_exported(const struct attempt *a)
 static void
 advise_state(const struct attempt *a)
 {
-	char		 path[SITE_PATH_MAX], limit[TEXT_MAX], *words = NULL;
-	struct stat	 st;
-	size_t		 len;
-	FILE		*out = open_memstream(&words, &len);
+	char path[SITE_PATH_MAX], limit[TEXT_MAX];
+	SCOPED_LINE char *words = NULL;
+	struct stat st;
+	size_t len;
+	FILE *out = open_memstream(&words, &len);
 
 	if (out == NULL)
 		return;
@@ -168,15 +175,13 @@ advise_state(const struct attempt *a)
 		(void)fputs(" --settings", out);
 		again_print_word(out, path);
 	}
-	if (fclose(out) == 0) {
-		(void)fputs("  This run has bought nothing, so instead of "
-		    "waiting it can use a state directory of its own, at every "
-		    "start. A daily limit of this instance does not reach "
-		    "there:\n", stderr);
-		again_print(stderr, &(struct again){ .option = words,
-		    .dropped = "--state" });
-	}
-	free(words);
+	if (fclose(out) != 0)
+		return;
+	(void)fputs("  This run has bought nothing, so instead of waiting it "
+	    "can use a state directory of its own, at every start. A daily "
+	    "limit of this instance does not reach there:\n", stderr);
+	again_print(stderr, &(struct again){ .option = words,
+	    .dropped = "--state" });
 }
 
 bool

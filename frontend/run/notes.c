@@ -1,7 +1,8 @@
 /*
  * notes.c - closing lines about what neither the refusals nor the sums show.
  */
-#include "common/mem.h"
+#include "common/choice.h"
+#include "common/scope.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/lib/advice/limits.h"
 #include "frontend/run/run.h"
@@ -30,21 +31,21 @@ print_place(struct jtext d, const char *elsewhere)
 bool
 notes_print_clock(const struct attempt *a, bool has_ended)
 {
-	const bool	 needs_both = is_true(report_member(a,
-			    "clock_miss/needs_signatures"));
+	const bool needs_both =
+	    is_true(report_member(a, "clock_miss/needs_signatures"));
 
 	if (report_count(a, "clock_miss/task") == 0)
 		return false;
 	(void)fprintf(stderr, "payonce: a request is not replayed because it "
 	    "has the current time%s. Task %lld differs from task %lld",
-	    needs_both ? " and a new signature" : "",
+	    text_if(needs_both, " and a new signature"),
 	    report_count(a, "clock_miss/task"),
 	    report_count(a, "clock_miss/old_task"));
 	print_place(report_member(a, "clock_miss"), "");
 	(void)fprintf(stderr, "  To replay such calls instead of buying them "
 	    "again, %sadd --ignore-clock. The answers are then those of the "
-	    "earlier time%s:\n", has_ended ? "" : "stop this command and ",
-	    needs_both ? ", and about the earlier content of that URL" : "");
+	    "earlier time%s:\n", text_if(!has_ended, "stop this command and "),
+	    text_if(needs_both, ", and about the earlier content of that URL"));
 	again_print(stderr, &(struct again){ .option = needs_both ?
 	    "--ignore-clock --ignore-signatures" : "--ignore-clock" });
 	return true;
@@ -53,10 +54,10 @@ notes_print_clock(const struct attempt *a, bool has_ended)
 static void
 print_unused(const struct attempt *a)
 {
-	const long long	 unused = report_count(a, "difference/unused");
+	const long long unused = report_count(a, "difference/unused");
 
 	(void)fprintf(stderr, "payonce: calls were bought while %lld earlier "
-	    "response%s unused.", unused, unused == 1 ? " stayed" : "s stayed");
+	    "response%s stayed unused.", unused, plural_s(unused));
 	if (report_count(a, "difference/task") !=
 	    report_count(a, "clock_miss/task")) {
 		(void)fprintf(stderr, " Task %lld differs from task %lld",
@@ -78,10 +79,9 @@ print_unused(const struct attempt *a)
 void
 notes_print_partial(const struct attempt *a)
 {
-	const long long		 first = report_count(a, "partial/0");
-	struct jtext_iter	 it;
-	struct jtext		 task;
-	char			*command;
+	const long long first = report_count(a, "partial/0");
+	struct jtext_iter it;
+	struct jtext task;
 
 	if (first == 0)
 		return;
@@ -90,13 +90,13 @@ notes_print_partial(const struct attempt *a)
 	jtext_iter_init(&it, report_member(a, "partial"));
 	while (jtext_iter_next(&it, NULL, &task))
 		(void)fprintf(stderr, " task %lld,", count_of(task));
-	command = summary_verb_command(a);
+
+	SCOPED_TEXT char *command = summary_verb_command(a);
+
 	(void)fprintf(stderr, " since the vendor's wait ended before the job. "
 	    "A rerun gets the same, because later requests may build on it.\n  "
 	    "Let the program poll the job to its end. To see the whole "
-	    "result:\n    %s show %lld\n", command != NULL ? command :
-	    "payonce", first);
-	mem_free(command);
+	    "result:\n    %s show %lld\n", text_or(command, "payonce"), first);
 }
 
 void
@@ -134,25 +134,25 @@ notes_print_repeated(const struct attempt *a)
 void
 notes_print_open(const struct attempt *a)
 {
-	const long long		 calls = report_count(a, "open/calls");
-	struct jtext_iter	 it;
-	struct jtext		 task;
-	char			 first[24];
-	long long		 shown = 0;
+	const long long calls = report_count(a, "open/calls");
+	struct jtext_iter it;
+	struct jtext task;
+	char first[24];
+	long long shown = 0;
 
 	if (calls == 0)
 		return;
 	(void)fprintf(stderr, "payonce: %lld call%s still open: task", calls,
-	    calls == 1 ? " is" : "s are");
+	    plural(calls, " is", "s are"));
 	jtext_iter_init(&it, report_member(a, "open/tasks"));
-	while (jtext_iter_next(&it, NULL, &task))
-		(void)fprintf(stderr, "%s %lld", shown++ > 0 ? "," :
-		    calls > 1 ? "s" : "", count_of(task));
+	for (const char *joint = plural_s(calls);
+	    jtext_iter_next(&it, NULL, &task); joint = ",", shown++)
+		(void)fprintf(stderr, "%s %lld", joint, count_of(task));
 	(void)snprintf(first, sizeof(first), "%lld", report_count(a,
 	    "open/tasks/0"));
 	(void)fprintf(stderr, "%s. Task %s was sent %lld s ago. ",
-	    shown < calls ? " and others" : "", first, report_count(a,
-	    "open/age_s"));
+	    text_if(shown < calls, " and others"), first,
+	    report_count(a, "open/age_s"));
 	if (a->own != NULL && a->own->options.is_abandoned &&
 	    a->own->options.shares_fate) {
 		(void)fputs("A rerun takes over the accepted jobs. A response "
@@ -161,7 +161,7 @@ notes_print_open(const struct attempt *a)
 		return;
 	}
 	(void)fprintf(stderr, "A rerun takes %s over, which costs nothing.\n",
-	    calls == 1 ? "it" : "them");
+	    plural(calls, "it", "them"));
 	if (is_true(report_member(a, "open/has_id")))
 		return;
 	(void)fputs("  If it hangs, park it, so that you can decide to buy it "
@@ -173,23 +173,23 @@ notes_print_open(const struct attempt *a)
 void
 notes_print_queued(const struct attempt *a)
 {
-	const long long		 calls = report_count(a, "queued/calls");
-	const bool		 is_one = calls == 1;
-	struct jtext_iter	 it;
-	struct jtext		 task;
-	char			*command;
-	long long		 shown = 0;
+	const long long calls = report_count(a, "queued/calls");
+	const char *them = plural(calls, "it", "them");
+	struct jtext_iter it;
+	struct jtext task;
+	long long shown = 0;
 
 	if (calls == 0)
 		return;
-	command = summary_verb_command(a);
+
+	SCOPED_TEXT char *command = summary_verb_command(a);
+
 	(void)fprintf(stderr, "payonce: %lld queued job%s may still be bought "
 	    "%s. The amounts below leave %s out.\n  To cancel %s:\n    %s "
-	    "cancel", calls, is_one ? "" : "s",
+	    "cancel", calls, plural_s(calls),
 	    is_true(report_member(a, "queued/are_stopped")) ?
 	    "at the run's next start" : "after this command has ended",
-	    is_one ? "it" : "them", is_one ? "it" : "them",
-	    command != NULL ? command : "payonce");
+	    them, them, text_or(command, "payonce"));
 	jtext_iter_init(&it, report_member(a, "queued/tasks"));
 	for (; jtext_iter_next(&it, NULL, &task); shown++)
 		(void)fprintf(stderr, " %lld", count_of(task));
@@ -198,7 +198,6 @@ notes_print_queued(const struct attempt *a)
 		(void)fprintf(stderr, "  Those are the first %lld. With --job "
 		    "%lld in their place, it cancels all, also those that were "
 		    "sent.\n", shown, report_count(a, "job_id"));
-	mem_free(command);
 }
 
 /* After any other end, the instance collects the open calls. */

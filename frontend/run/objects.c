@@ -2,6 +2,8 @@
  * objects.c - closing lines about a run's objects at the vendor: those that are
  * missing, have other content, have failed or are left unused.
  */
+#include "common/choice.h"
+#include "common/scope.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/run/run.h"
 
@@ -10,13 +12,13 @@ enum { REDO_MAX = 2000 };
 void
 objects_print_bill(struct jtext bill)
 {
-	const long long	 calls = count_of(jtext_child(bill, "calls"));
-	const long long	 unpriced = count_of(jtext_child(bill, "unpriced"));
-	char		 text[TEXT_MAX], money[MONEY_MAX];
+	const long long calls = count_of(jtext_child(bill, "calls"));
+	const long long unpriced = count_of(jtext_child(bill, "unpriced"));
+	char text[TEXT_MAX], money[MONEY_MAX];
 
-	(void)fprintf(stderr, "%lld call%s (%s%s", calls, calls == 1 ? "" : "s",
+	(void)fprintf(stderr, "%lld call%s (%s%s", calls, plural_s(calls),
 	    text_of(jtext_child(bill, "first"), "", text),
-	    calls > 1 ? " and others" : "");
+	    text_if(calls > 1, " and others"));
 	if (unpriced < calls) {
 		words_money(text_of(jtext_child(bill, "cost"), "0",
 		    text), "USD", money, sizeof(money));
@@ -67,8 +69,8 @@ print_absent(const struct attempt *a, const char *name)
 static bool
 print_missing(const struct attempt *a, bool has_failed)
 {
-	const long long	 later = report_count(a, "missing/later");
-	char		 object[TEXT_MAX], path[TEXT_MAX], task[24];
+	const long long later = report_count(a, "missing/later");
+	char object[TEXT_MAX], path[TEXT_MAX], task[24];
 
 	(void)text_of(report_member(a, "missing/object"), "", object);
 	(void)text_of(report_member(a, "missing/path"), "", path);
@@ -80,8 +82,8 @@ print_missing(const struct attempt *a, bool has_failed)
 		    "but task %s was sent with another key or base URL, so it "
 		    "may still exist.\n  If that key is lost, see \"Objects\" "
 		    "in payonce-run(1). Otherwise set it again, and repeat "
-		    "the command, which costs nothing:\n", object[0] != '\0' ?
-		    object : path, task);
+		    "the command, which costs nothing:\n",
+		    text_filled_or(object, path), task);
 		again_print(stderr, &(struct again){ .option = NULL });
 		return true;
 	}
@@ -91,7 +93,7 @@ print_missing(const struct attempt *a, bool has_failed)
 		return false;
 	if (report_count(a, "missing/task") > 0 &&
 	    !is_true(report_member(a, "missing/is_for_call"))) {
-		print_absent(a, object[0] != '\0' ? object : path);
+		print_absent(a, text_filled_or(object, path));
 		return true;
 	}
 	(void)fprintf(stderr, "payonce: the program needs %s, which this run "
@@ -115,31 +117,34 @@ print_missing(const struct attempt *a, bool has_failed)
 void
 objects_print_redo(struct jtext tasks)
 {
-	struct jtext_iter	 it;
-	struct jtext		 task;
-	struct buf		 options;
+	struct jtext_iter it;
+	struct jtext task;
+	SCOPED_BUF struct buf options = { .max = (size_t)32 * REDO_MAX };
 
-	buf_init(&options, (size_t)32 * REDO_MAX);
 	jtext_iter_init(&it, tasks);
-	for (int n = 0; n < REDO_MAX && jtext_iter_next(&it, NULL, &task); n++)
-		(void)buf_printf(&options, "%s%lld", n == 0 ? "--redo " :
-		    n < REPEATS_MAX ? " --redo " : ",", count_of(task));
+	for (int n = 0; n < REDO_MAX && jtext_iter_next(&it, NULL, &task);
+	    n++) {
+		if (n < REPEATS_MAX)
+			buf_printf(&options, "%s--redo ", text_if(n > 0, " "));
+		else
+			buf_putc(&options, ',');
+		buf_printf(&options, "%lld", count_of(task));
+	}
 	again_print(stderr, &(struct again){ .option = buf_text(&options),
 	    .dropped = "--replay-only" });
-	buf_done(&options);
 }
 
 static bool
 print_stale(const struct attempt *a)
 {
-	const bool	 has_others = report_count(a, "stale/tasks/1") > 0;
-	char		 object[TEXT_MAX];
+	const bool has_others = report_count(a, "stale/tasks/1") > 0;
+	char object[TEXT_MAX];
 
 	if (*text_of(report_member(a, "stale/object"), "", object) == '\0')
 		return false;
 	(void)fprintf(stderr, "payonce: an earlier start put other documents "
 	    "or turns into %s%s, so an answer would be wrong.\n  To make %s "
-	    "anew, which buys ", object, has_others ? " and others" : "",
+	    "anew, which buys ", object, text_if(has_others, " and others"),
 	    has_others ? "them" : "it");
 	objects_print_quote(report_member(a, "stale"), ":\n");
 	objects_print_redo(report_member(a, "stale/tasks"));
@@ -149,17 +154,17 @@ print_stale(const struct attempt *a)
 static bool
 print_failed(const struct attempt *a)
 {
-	const long long	 task = report_count(a, "failed/tasks/0");
-	const long long	 jobs = report_length(a, "failed/tasks");
+	const long long task = report_count(a, "failed/tasks/0");
+	const long long jobs = report_length(a, "failed/tasks");
 
 	if (task == 0)
 		return false;
 	(void)fprintf(stderr, "payonce: the job%s of task %lld%s failed at the "
 	    "provider, %s. A rerun replays the failure.\n  To order %lld job%s "
-	    "again, and keep the other calls:\n", jobs > 1 ? "s" : "", task,
-	    jobs > 1 ? " and others" : "", is_true(report_member(a,
-	    "failed/are_free")) ? "at no cost" : "and may have been billed",
-	    jobs, jobs > 1 ? "s" : "");
+	    "again, and keep the other calls:\n", plural_s(jobs), task,
+	    text_if(jobs > 1, " and others"),
+	    is_true(report_member(a, "failed/are_free")) ? "at no cost" :
+	    "and may have been billed", jobs, plural_s(jobs));
 	objects_print_redo(report_member(a, "failed/tasks"));
 	return true;
 }
@@ -181,8 +186,8 @@ objects_print(const struct attempt *a, bool has_failed)
 bool
 objects_print_unused_batch(const struct attempt *a)
 {
-	const long long	 batches = report_count(a, "unused_batch/batches");
-	char		 id[TEXT_MAX];
+	const long long batches = report_count(a, "unused_batch/batches");
+	char id[TEXT_MAX];
 
 	if (batches > 0)
 		(void)fprintf(stderr, "payonce: warning: the program has "
@@ -192,6 +197,6 @@ objects_print_unused_batch(const struct attempt *a)
 		    "vendor.\n", text_of(report_member(a, "unused_batch/id"),
 		    "the earlier one", id),
 		    report_count(a, "unused_batch/task"),
-		    batches > 1 ? " and others are" : " is");
+		    plural(batches, " is", " and others are"));
 	return batches > 0;
 }

@@ -21,8 +21,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/sha256.h"
 #include "common/text.h"
 #include "conf/conf.h"
@@ -68,7 +71,7 @@ struct map {
 	struct buf		*out;
 	struct buf		 origins;	/* "|A|B|" */
 	struct buf		 where;		/* the same for the next rule */
-	int			 rc;
+	bool			 has_failed;	/* other than in out */
 };
 
 static char
@@ -94,50 +97,57 @@ find_key_header(const struct desc *d, char ret[NAME_LEN])
 /* ---- regular expressions for addresses ----------------------------------- */
 
 static void
-put_pattern(struct map *m, struct buf *out, const char *text, size_t len,
-    bool is_origin)
+put_pattern(struct buf *out, const char *text, size_t len, bool is_origin)
 {
-	for (size_t i = 0; i < len; i++)
-		if (is_origin && text[i] == '*')
-			m->rc |= buf_puts(out, "[^/ ]+");
-		else
-			m->rc |= buf_printf(out, "%s%c", strchr(
-			    "\\^$.|?*+()[]{}", text[i]) != NULL ? "\\" : "",
-			    is_origin ? lower(text[i]) : text[i]);
+	for (size_t i = 0; i < len; i++) {
+		if (is_origin && text[i] == '*') {
+			buf_puts(out, "[^/ ]+");
+			continue;
+		}
+		if (strchr("\\^$.|?*+()[]{}", text[i]) != NULL)
+			buf_putc(out, '\\');
+		buf_putc(out, is_origin ? lower(text[i]) : text[i]);
+	}
 }
 
 static void
 add_once(struct map *m, struct buf *list, struct buf *one)
 {
-	m->rc |= buf_putc(one, '|');
-	if (m->rc == 0 && strstr(buf_text(list), buf_text(one)) == NULL)
-		m->rc |= buf_puts(list, buf_text(one) + (buf_left(list) > 0));
-	if (m->rc == 0)
-		buf_truncate(one, buf_left(one) - 1);
+	buf_putc(one, '|');
+	if (buf_status(one) != 0) {
+		m->has_failed = true;
+		return;
+	}
+	if (strstr(buf_text(list), buf_text(one)) == NULL)
+		buf_puts(list, buf_text(one) + (buf_left(list) > 0));
+	buf_truncate(one, buf_left(one) - 1);
 }
 
 /* Adds the first len bytes of a URL to the addresses of the next rule. */
 static void
 add_url(struct map *m, const char *url, size_t len)
 {
-	const char	*host = strstr(url, "://");
+	const char *host = strstr(url, "://");
+
+	if (host == NULL)
+		return;
+
 	/* url_origin_len() would refuse a host with a wildcard. */
-	const size_t	 origin = host == NULL ? 0 : (size_t)(host + 3 - url) +
-			    strcspn(host + 3, "/?#");
-	const char	*port = strncmp(url, "https", 5) == 0 ? ":443" : ":80";
-	const size_t	 bare = origin - strlen(port);
-	struct buf	 one;
+	const size_t origin =
+	    (size_t)(host + 3 - url) + strcspn(host + 3, "/?#");
+	const char *port = strncmp(url, "https", 5) == 0 ? ":443" : ":80";
+	SCOPED_BUF struct buf one = { .max = MAP_MAX };
+	size_t shown = origin;
 
 	if (origin < strlen(port) || origin > len)
 		return;
-	buf_init(&one, MAP_MAX);
-	m->rc |= buf_putc(&one, '|');
-	put_pattern(m, &one, url, strncmp(url + bare, port, strlen(port)) == 0 ?
-	    bare : origin, true);
+	if (strncmp(url + origin - strlen(port), port, strlen(port)) == 0)
+		shown -= strlen(port);
+	buf_putc(&one, '|');
+	put_pattern(&one, url, shown, true);
 	add_once(m, &m->origins, &one);
-	put_pattern(m, &one, url + origin, len - origin, false);
+	put_pattern(&one, url + origin, len - origin, false);
 	add_once(m, &m->where, &one);
-	buf_done(&one);
 }
 
 static void
@@ -168,14 +178,6 @@ add_vendor(struct map *m, const char *vendor, const char *key)
 	}
 }
 
-static void
-put_string(struct map *m, char *text)
-{
-	m->rc |= text != NULL ? text_put_json(m->out, text, strlen(text)) :
-	    PO_ENOMEM;
-	mem_free(text);
-}
-
 /* ---- rules --------------------------------------------------------------- */
 
 struct item {
@@ -185,7 +187,7 @@ struct item {
 	const char	*rest;		/* follows the path's first slash */
 	const char	*account, *as;
 	bool		 unless_free;	/* the module asks that */
-	const char	*ask;		/* the start of the question, in JSON */
+	const char	*ask;		/* the start of the question */
 	bool		 presents;	/* payonce's key is not enough */
 };
 
@@ -193,32 +195,35 @@ struct item {
 static void
 put_rule(struct map *m, struct item r)
 {
-	char	*start;
-
+	m->has_failed |= buf_status(&m->where) != 0;
 	if (buf_left(&m->where) == 0)
 		return;
-	start = mem_printf("^%s (%.*s)/%s", r.method != NULL ? r.method :
-	    ANY_METHOD, (int)buf_left(&m->where) - 2, buf_text(&m->where) + 1,
-	    r.rest != NULL ? r.rest : "");
-	m->rc |= buf_puts(m->out, "{\"if\":");
-	if (start == NULL || r.digest == NULL)
-		put_string(m, start);
-	else {
-		put_string(m, mem_printf("%s.* %s=%s", start,
-		    r.header != NULL ? r.header : "\\S+", r.digest));
-		mem_free(start);
+
+	SCOPED_BUF struct buf pattern = { .max = MAP_MAX };
+
+	buf_printf(&pattern, "^%s (%.*s)/%s", text_or(r.method, ANY_METHOD),
+	    (int)buf_left(&m->where) - 2, buf_text(&m->where) + 1,
+	    text_or_empty(r.rest));
+	if (r.digest != NULL)
+		buf_printf(&pattern, ".* %s=%s", text_or(r.header, "\\S+"),
+		    r.digest);
+	m->has_failed |= buf_status(&pattern) != 0;
+	jout_object(m->out, NULL);
+	jout_string(m->out, "if", buf_text(&pattern));
+	if (r.as != NULL) {
+		jout_string(m->out, "account", text_or(r.account, "-"));
+		jout_string(m->out, "as", r.as);
 	}
-	if (r.as != NULL)
-		m->rc |= buf_printf(m->out, ",\"account\":\"%s\",\"as\":\"%s\"",
-		    r.account != NULL ? r.account : "-", r.as);
-	if (r.unless_free)
-		m->rc |= buf_printf(m->out, ",\"unless\":\"%s\\t%s\"",
-		    ASK_IS_FREE, r.account);
+	if (r.unless_free) {
+		SCOPED_TEXT char *unless =
+		    mem_printf(ASK_IS_FREE "\t%s", r.account);
+
+		jout_string(m->out, "unless", unless);
+	}
 	if (r.presents)
-		m->rc |= buf_puts(m->out, ",\"presents\":true");
-	if (r.ask != NULL)
-		m->rc |= buf_printf(m->out, ",\"ask\":\"%s\"", r.ask);
-	m->rc |= buf_puts(m->out, "},");
+		jout_bool(m->out, "presents", true);
+	jout_optional(m->out, "ask", r.ask);
+	jout_end_object(m->out);
 	buf_reset(&m->where);
 }
 
@@ -246,15 +251,15 @@ put_saved(struct map *m)
 static void
 put_kept(struct map *m, const struct sdk *s, bool is_anywhere)
 {
-	const char	*key;
-	char		 digest[SHA256_TEXT];
+	const char *key;
+	char digest[SHA256_TEXT];
 
 	for (const char *const *name = s->keys; *name != NULL; name++)
 		if ((key = getenv(*name)) != NULL && *key != '\0' &&
 		    sdk_variable((const char *[]){ *name, NULL }) == NULL) {
-			m->rc |= keyring_digest(key, digest);
+			m->has_failed |= keyring_digest(key, digest) != 0;
 			if (is_anywhere)
-				m->rc |= buf_puts(&m->where, ANY_HTTPS);
+				buf_puts(&m->where, ANY_HTTPS);
 			else
 				add_vendor(m, s->vendor, "key_hosts");
 			put_rule(m, (struct item){ .digest = digest });
@@ -304,15 +309,16 @@ put_hosts(struct map *m, const struct held *s, const char *digest,
 static size_t
 without_version(const char *url)
 {
-	size_t		 len = strlen(url);
-	const char	*last;
+	size_t len = strlen(url);
+	const char *last;
 
 	while (len > 0 && url[len - 1] == '/')
 		len--;
 	last = memrchr(url, '/', len);
-	return last != NULL && last >= url + url_origin_len(url) &&
-	    last[1] == 'v' && last[2] >= '0' && last[2] <= '9' ?
-	    (size_t)(last - url) : len;
+	if (last != NULL && last >= url + url_origin_len(url) &&
+	    last[1] == 'v' && last[2] >= '0' && last[2] <= '9')
+		return (size_t)(last - url);
+	return len;
 }
 
 /* The hosts that differ from the vendor's in a variable, as Azure's do. */
@@ -320,15 +326,20 @@ static void
 add_variable_hosts(struct map *m, const char *vendor)
 {
 	const struct conf_provider *p = conf_find_provider(m->shipped, vendor);
-	const struct desc_item	*item = p != NULL ? desc_find(p->desc, "base") :
-				    NULL;
-	const char		*base = item != NULL && item->nvalues > 0 ?
-				    item->values[0] : "";
-	const char		*from = strstr(base, "{var:");
-	const char		*to = from != NULL ? strstr(from, "}.") : NULL;
-	char			 url[TEXT_MAX];
 
-	if (to == NULL)
+	if (p == NULL)
+		return;
+
+	const struct desc_item *item = desc_find(p->desc, "base");
+
+	if (item == NULL || item->nvalues == 0)
+		return;
+
+	const char *base = item->values[0];
+	const char *from = strstr(base, "{var:"), *to;
+	char url[TEXT_MAX];
+
+	if (from == NULL || (to = strstr(from, "}.")) == NULL)
 		return;
 	(void)snprintf(url, sizeof(url), "%.*s*%.*s", (int)(from - base), base,
 	    (int)strcspn(to + 1, "/"), to + 1);
@@ -360,9 +371,25 @@ find_vendor_header(const struct map *m, const char *vendor, char ret[NAME_LEN])
 static const char *
 variable_base(const struct sdk *s)
 {
-	const char	*url = sdk_value(s->urls);
+	const char *url = sdk_value(s->urls);
 
-	return url != NULL && strstr(url, "/run/") == NULL ? url : NULL;
+	if (url == NULL || strstr(url, "/run/") != NULL)
+		return NULL;
+	return url;
+}
+
+/* Whether a vendor's base, which may be NULL, is one that has_rival() seeks. */
+static bool
+is_rival(const struct map *m, const char *vendor, const char *base,
+    const char *url, size_t len, const char *header)
+{
+	char theirs[NAME_LEN];
+
+	if (base == NULL || strncmp(base, url, len) != 0 ||
+	    strchr("/", base[len]) == NULL)
+		return false;
+	find_vendor_header(m, vendor, theirs);
+	return header == NULL || strcmp(header, theirs) == 0;
 }
 
 /*
@@ -373,27 +400,19 @@ static bool
 has_rival(const struct map *m, const char *vendor, const char *url, size_t len,
     const char *header)
 {
-	const struct conf	*conf = m->settled;
-	const size_t		 n = conf->nproviders;
-	char			 theirs[NAME_LEN];
+	for (size_t i = 0; i < m->settled->nproviders; i++) {
+		const struct conf_provider *p = &m->settled->providers[i];
+		const char *other = provider_secret_name(p->provider);
 
-	for (size_t i = 0; i < n || sdks_list()[i - n].vendor != NULL; i++) {
-		const struct conf_provider *p = i < n ? &conf->providers[i] :
-				    NULL;
-		const char	*other = p == NULL ? sdks_list()[i - n].vendor :
-				    provider_secret_name(p->provider);
-		const char	*base = p == NULL ?
-				    variable_base(&sdks_list()[i - n]) :
-				    is_moved(m, p) ?
-				    provider_base(p->provider) : NULL;
-
-		if (base == NULL || strcmp(other, vendor) == 0 ||
-		    strncmp(base, url, len) != 0 || !strchr("/", base[len]))
-			continue;
-		find_vendor_header(m, other, theirs);
-		if (header == NULL || strcmp(header, theirs) == 0)
+		if (strcmp(other, vendor) != 0 && is_moved(m, p) &&
+		    is_rival(m, other, provider_base(p->provider), url, len,
+		    header))
 			return true;
 	}
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
+		if (strcmp(s->vendor, vendor) != 0 &&
+		    is_rival(m, s->vendor, variable_base(s), url, len, header))
+			return true;
 	return false;
 }
 
@@ -401,10 +420,10 @@ static void
 put_question(struct map *m, const char *vendor, const char *base_from,
     bool needs_header)
 {
-	char	 header[NAME_LEN], ask[KEYS_LEN];
+	char header[NAME_LEN], ask[KEYS_LEN];
 
 	find_vendor_header(m, vendor, header);
-	(void)snprintf(ask, sizeof(ask), "%s\\t%s\\t%s", vendor, base_from,
+	(void)snprintf(ask, sizeof(ask), "%s\t%s\t%s", vendor, base_from,
 	    header);
 	put_rule(m, (struct item){ .header = needs_header ? header : NULL,
 	    .digest = "", .as = "unadopted", .ask = ask });
@@ -415,13 +434,13 @@ static void
 put_chosen(struct map *m, const char *vendor, const char *url,
     const char *base_from)
 {
-	char	 header[NAME_LEN];
-	size_t	 len = without_version(url);
-	bool	 is_shared = has_rival(m, vendor, url, len, NULL);
+	char header[NAME_LEN];
+	size_t len = without_version(url);
+	bool is_shared = has_rival(m, vendor, url, len, NULL);
 
 	find_vendor_header(m, vendor, header);
-	if (has_rival(m, vendor, url, len, header))
-		len += url[len] == '/' ? 1 + strcspn(url + len + 1, "/") : 0;
+	if (url[len] == '/' && has_rival(m, vendor, url, len, header))
+		len += 1 + strcspn(url + len + 1, "/");
 	if (!has_rival(m, vendor, url, len, header))
 		add_url(m, url, len);
 	put_question(m, vendor, base_from, is_shared);
@@ -545,13 +564,13 @@ put_second_key(struct map *m, const char *vendor)
 static void
 put_unknown_hosts(struct map *m)
 {
-	const char	*rest = PRELOAD_GENERATIONS "(?= .*credential$)";
+	const char *rest = PRELOAD_GENERATIONS "(?= .*credential$)";
 
 	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
 		put_kept(m, s, true);
-	m->rc |= buf_puts(&m->where, ANY_HTTPS);
+	buf_puts(&m->where, ANY_HTTPS);
 	put_rule(m, (struct item){ .method = "POST", .rest = POSTGREST });
-	m->rc |= buf_puts(&m->where, ANY_HTTPS);
+	buf_puts(&m->where, ANY_HTTPS);
 	if (m->attempt->owns_sandbox) {
 		put_rule(m, (struct item){ .method = "POST", .rest = rest,
 		    .as = "not_mocked" });
@@ -559,7 +578,7 @@ put_unknown_hosts(struct map *m)
 	}
 	put_rule(m, (struct item){ .method = "POST", .rest = rest,
 	    .digest = buf_text(&m->placeholders), .as = "misplaced" });
-	m->rc |= buf_puts(&m->where, ANY_HTTPS);
+	buf_puts(&m->where, ANY_HTTPS);
 	put_rule(m, (struct item){ .method = "POST", .rest = rest,
 	    .as = "unknown_host" });
 }
@@ -745,15 +764,14 @@ put_sandbox_rules(struct map *m)
 static void
 add_placeholder(struct map *m, struct held *s, const char *key_digest)
 {
-	char	*placeholder = keyring_placeholder(m->attempt, s->vendor);
-	char	 digest[SHA256_TEXT] = "";
+	SCOPED_TEXT char *placeholder =
+	    keyring_placeholder(m->attempt, s->vendor);
+	char digest[SHA256_TEXT] = "";
 
-	m->rc |= placeholder != NULL ? keyring_digest(placeholder, digest) :
-	    PO_ENOMEM;
-	m->rc |= buf_printf(&m->placeholders, "|%s", digest);
+	m->has_failed |= keyring_digest(placeholder, digest) != 0;
+	buf_printf(&m->placeholders, "|%s", digest);
 	(void)snprintf(s->digest, sizeof(s->digest), "(%s|%s)", key_digest,
 	    digest);
-	mem_free(placeholder);
 }
 
 static void
@@ -790,47 +808,56 @@ add_held(struct map *m, const struct conf_kind *k)
 static int
 compare_held(const void *x, const void *y)
 {
-	const struct held	*a = x, *b = y;
+	const struct held *a = x, *b = y;
 
 	if (a->len != b->len)
 		return a->len > b->len ? -1 : 1;
-	return a->is_moved != b->is_moved ? a->is_moved - b->is_moved :
-	    strcmp(a->kind->prefix, b->kind->prefix);
+	if (a->is_moved != b->is_moved)
+		return a->is_moved - b->is_moved;
+	return strcmp(a->kind->prefix, b->kind->prefix);
 }
 
 static void
 put_key_headers(struct map *m)
 {
-	char	 name[NAME_LEN], quoted[NAME_LEN + 3];
+	char name[NAME_LEN], quoted[NAME_LEN + 3];
 
-	m->rc |= buf_puts(m->out, "\"keys\":[\"?key\"");
+	jout_array(m->out, "keys");
+	jout_string(m->out, NULL, "?key");
 	for (size_t i = 0; i < m->conf->nproviders; i++) {
 		find_key_header(m->conf->providers[i].desc, name);
 		(void)snprintf(quoted, sizeof(quoted), ",\"%s\"", name);
 		if (strstr(buf_text(m->out), quoted) == NULL)
-			m->rc |= buf_puts(m->out, quoted);
+			jout_string(m->out, NULL, name);
 	}
-	m->rc |= buf_puts(m->out, "],");
+	jout_end_array(m->out);
 }
 
 static void
 put_members(struct map *m)
 {
-	m->rc |= keyring_digest(m->attempt->key, m->ours);
-	m->rc |= buf_printf(&m->placeholders, "(%s", m->ours);
+	m->has_failed |= keyring_digest(m->attempt->key, m->ours) != 0;
+	buf_printf(&m->placeholders, "(%s", m->ours);
 	for (size_t i = 0; i < m->conf->nkinds; i++)
 		if (m->conf->kinds[i].account == &m->conf->kinds[i])
 			add_held(m, &m->conf->kinds[i]);
 	qsort(m->held, m->count, sizeof(*m->held), compare_held);
-	m->rc |= buf_putc(&m->placeholders, ')');
+	buf_putc(&m->placeholders, ')');
 	put_key_headers(m);
-	m->rc |= buf_puts(m->out, "\"rules\":[");
+	jout_array(m->out, "rules");
 	if (m->attempt->owns_sandbox)
 		put_sandbox_rules(m);
 	else
 		put_rules(m);
-	m->rc |= buf_puts(m->out, "{\"if\":\"\"}],\"origins\":");
-	put_string(m, mem_printf("^(%s)$", buf_text(&m->origins)));
+	/* The last rule matches every request, and lets it through. */
+	jout_object(m->out, NULL);
+	jout_string(m->out, "if", "");
+	jout_end_object(m->out);
+	jout_end_array(m->out);
+
+	SCOPED_TEXT char *origins = mem_printf("^(%s)$", buf_text(&m->origins));
+
+	jout_string(m->out, "origins", origins);
 }
 
 /* A sandbox's gateway lists its accounts, and so its files are not read. */
@@ -852,26 +879,36 @@ load_confs(struct map *m, char **ret_error)
 	return m->conf != NULL ? 0 : PO_EINVAL;
 }
 
+static void
+map_done(struct map *m)
+{
+	buf_done(&m->origins);
+	buf_done(&m->where);
+	buf_done(&m->placeholders);
+	conf_free(&m->conf);
+	conf_free(&m->shipped);
+	conf_free(&m->settled);
+}
+
 bool
 preload_map_put(const struct attempt *a, const char *saved, struct buf *out)
 {
-	struct map	 m = { .attempt = a, .out = out, .saved = saved };
-	char		*error = NULL;
+	SCOPED(map_done) struct map m = {
+		.attempt = a,
+		.out = out,
+		.saved = saved,
+		.origins.max = MAP_MAX,
+		.where.max = MAP_MAX,
+		.placeholders.max = MAP_MAX,
+	};
+	SCOPED_TEXT char *error = NULL;
 
-	buf_init(&m.origins, MAP_MAX);
-	buf_init(&m.where, MAP_MAX);
-	buf_init(&m.placeholders, MAP_MAX);
-	m.rc = load_confs(&m, &error);
-	if (m.rc == 0)
-		put_members(&m);
-	if (error != NULL)
-		cli_fail(a->cli, NULL, "%s", error);
-	buf_done(&m.origins);
-	buf_done(&m.where);
-	buf_done(&m.placeholders);
-	conf_free(&m.conf);
-	conf_free(&m.shipped);
-	conf_free(&m.settled);
-	mem_free(error);
-	return m.rc == 0;
+	if (load_confs(&m, &error) != 0) {
+		if (error != NULL)
+			cli_fail(a->cli, NULL, "%s", error);
+		return false;
+	}
+	put_members(&m);
+	return !m.has_failed && buf_status(&m.origins) == 0 &&
+	    buf_status(&m.placeholders) == 0 && buf_status(out) == 0;
 }

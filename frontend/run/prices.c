@@ -5,7 +5,10 @@
 
 #include <stdlib.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "conf/conf.h"
 #include "frontend/instance/message.h"
 #include "frontend/lib/advice/again.h"
@@ -19,18 +22,16 @@ enum { SHOWN_MAX = 3 };
 static PGresult *
 read_models(const struct attempt *a, bool is_refused)
 {
-	const char	*conninfo = message_get(&a->own->options.reply,
-			    "conninfo");
-	char		*next = NULL, *why = NULL;
-	PGresult	*res = NULL;
+	const char *conninfo = message_get(&a->own->options.reply, "conninfo");
+	SCOPED_TEXT char *next = NULL;
+	SCOPED_TEXT char *why = NULL;
+	PGresult *res = NULL;
 
 	if (conninfo != NULL &&
 	    db_connect(a->cli, conninfo, NULL, &next, &why) == 0)
 		res = db_try(a->cli, sql_run_models, 3, (const char *[]){
-		    a->name, a->id, is_refused ? "t" : "f" });
+		    a->name, a->id, bool_param(is_refused) });
 	db_close(a->cli);
-	mem_free(next);
-	mem_free(why);
 	return res;
 }
 
@@ -44,13 +45,12 @@ struct models {
 static void
 models_init(struct models *m, const struct attempt *a, bool is_refused)
 {
-	char	*error = NULL;
+	SCOPED_TEXT char *error = NULL;
 
 	*m = (struct models){ .res = read_models(a, is_refused),
 	    .command = summary_verb_command(a) };
 	if (PQntuples(m->res) > 0)
 		(void)conf_load(a->own->conf, &m->conf, &error);
-	mem_free(error);
 }
 
 static void
@@ -79,39 +79,36 @@ lacks_price(const struct models *m, int i)
 void
 prices_print_notes(const struct attempt *a)
 {
-	struct models	 m;
-	bool		 has_said_age = false;
-	int		 shown = 0;
+	SCOPED(models_done) struct models m = {};
+	bool has_said_age = false;
+	int shown = 0;
 
 	if (a->own == NULL || report_count(a, "bought") == 0)
 		return;
 	models_init(&m, a, false);
 	for (int i = 0; i < PQntuples(m.res); i++) {
-		const struct renewal	 r = renewal_at(&m, i);
+		const struct renewal r = renewal_at(&m, i);
 
 		if (!has_said_age && db_bool(m.res, i, "has_limit"))
 			has_said_age = renewal_note_age(&r, "payonce: ");
 		if (lacks_price(&m, i) && shown++ < SHOWN_MAX)
 			renewal_note_missing(&r, "payonce: ");
 	}
-	models_done(&m);
 }
 
 /* Returns the number of commands that it has printed. */
 static size_t
 advise_renewal(const struct attempt *a)
 {
-	struct models	 m;
-	struct renewal	 list[SHOWN_MAX];
-	size_t		 count = 0, commands;
+	SCOPED(models_done) struct models m = {};
+	struct renewal list[SHOWN_MAX];
+	size_t count = 0;
 
 	models_init(&m, a, true);
 	for (int i = 0; i < PQntuples(m.res) && count < SHOWN_MAX; i++)
 		if (lacks_price(&m, i))
 			list[count++] = renewal_at(&m, i);
-	commands = renewal_advise_briefly(list, count);
-	models_done(&m);
-	return commands;
+	return renewal_advise_briefly(list, count);
 }
 
 static bool
@@ -171,9 +168,9 @@ prices_put_options(const struct attempt *a, FILE *out)
 static void
 advise_paths(const struct attempt *a)
 {
-	char	*words = NULL;
-	size_t	 len = 0;
-	FILE	*out = open_memstream(&words, &len);
+	SCOPED_LINE char *words = NULL;
+	size_t len = 0;
+	FILE *out = open_memstream(&words, &len);
 
 	if (out == NULL)
 		return;
@@ -181,13 +178,11 @@ advise_paths(const struct attempt *a)
 	/* A gateway whose list was full has not named the paths. */
 	if (ftell(out) == 0)
 		(void)fputs(" --price VENDOR/PATH=USD", out);
-	if (fclose(out) == 0) {
-		(void)fputs("  To send them, replace each USD in --price by "
-		    "what you expect one request to cost, or by 0 if it is "
-		    "free:\n", stderr);
-		again_print(stderr, &(struct again){ .option = words + 1 });
-	}
-	free(words);
+	if (fclose(out) != 0)
+		return;
+	(void)fputs("  To send them, replace each USD in --price by what you "
+	    "expect one request to cost, or by 0 if it is free:\n", stderr);
+	again_print(stderr, &(struct again){ .option = words + 1 });
 }
 
 static bool
@@ -217,16 +212,16 @@ prices_advise(const struct attempt *a)
 void
 prices_print_paths(const struct attempt *a)
 {
-	struct jtext_iter	 it;
-	struct jtext		 path;
-	char			 text[TEXT_MAX];
+	struct jtext_iter it;
+	struct jtext path;
+	char text[TEXT_MAX];
 
 	if (jtext_type(report_member(a, "unpriced_path")) != JTEXT_STRING)
 		return;
 	(void)fputs("payonce: a POST to", stderr);
 	jtext_iter_init(&it, report_member(a, "paths_to_price"));
 	for (int n = 0; jtext_iter_next(&it, NULL, &path); n++)
-		(void)fprintf(stderr, "%s %s", n > 0 ? " or" : "",
+		(void)fprintf(stderr, "%s %s", text_if(n > 0, " or"),
 		    text_of(path, "", text));
 	(void)fputs(" has no known price, so the sums leave out what it "
 	    "costs.\n", stderr);

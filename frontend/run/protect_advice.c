@@ -7,6 +7,9 @@
  * other gets only the options, because a command that was pasted unread would
  * give old data, or buy outside the limit.
  */
+#include "common/choice.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/run/protect_advice.h"
 
 #include <stdlib.h>
@@ -53,7 +56,7 @@ is_refused(const struct attempt *a, const char *host)
 void
 protect_advice_bypassed(const struct attempt *a, const char *host)
 {
-	const char	*name = host != NULL ? host : "HOST";
+	const char *name = text_or(host, "HOST");
 
 	/* The advice for its refused calls covers the others. */
 	if (is_refused(a, name)) {
@@ -77,18 +80,18 @@ protect_advice_bypassed(const struct attempt *a, const char *host)
 static void
 print_command(const struct attempt *a, const char *option, bool has_prices)
 {
-	struct jtext_iter	 it;
-	struct jtext		 origin;
-	char			 text[TEXT_MAX], price[TEXT_MAX + MONEY_MAX];
-	char			*words = NULL;
-	size_t			 len = 0;
-	FILE			*out = open_memstream(&words, &len);
+	struct jtext_iter it;
+	struct jtext origin;
+	char text[TEXT_MAX], price[TEXT_MAX + MONEY_MAX];
+	SCOPED_LINE char *words = NULL;
+	size_t len = 0;
+	FILE *out = open_memstream(&words, &len);
 
 	if (out == NULL)
 		return;
 	jtext_iter_init(&it, report_member(a, "unknown_hosts"));
 	while (jtext_iter_next(&it, NULL, &origin)) {
-		const char	*host = strstr(text_of(origin, "", text), "//");
+		const char *host = strstr(text_of(origin, "", text), "//");
 
 		(void)fprintf(out, " %s", option);
 		again_print_word(out, shorten(text));
@@ -102,20 +105,19 @@ print_command(const struct attempt *a, const char *option, bool has_prices)
 		prices_put_options(a, out);
 	if (fclose(out) == 0 && len > 0)
 		again_print(stderr, &(struct again){ .option = words + 1 });
-	free(words);
 }
 
 void
 protect_advice_refused(const struct attempt *a, struct jtext cause)
 {
-	const bool	 is_one = count_of(jtext_child(cause, "paths")) <= 1;
+	const bool is_one = count_of(jtext_child(cause, "paths")) <= 1;
 
 	if (!a->choices.only_replays) {
 		(void)fprintf(stderr, "  " NEVER " If %s something, this "
 		    "protects it from now on%s:\n", is_one ?
 		    "that host generates" : "each host generates",
-		    has_limit(a) ? "; replace USD by the most that a request "
-		    "there costs" : "");
+		    text_if(has_limit(a),
+		    "; replace USD by the most that a request there costs"));
 		print_command(a, "--protect", has_limit(a));
 	}
 	(void)fputs("  To let the calls through, " UNPROTECTED ":\n", stderr);
@@ -125,25 +127,26 @@ protect_advice_refused(const struct attempt *a, struct jtext cause)
 void
 protect_advice_replayed(const struct attempt *a)
 {
-	struct jtext_iter	 it;
-	struct jtext		 host;
-	char			 origin[TEXT_MAX];
+	struct jtext_iter it;
+	struct jtext host;
+	char origin[TEXT_MAX];
 
 	jtext_iter_init(&it, report_member(a, "replayed_hosts"));
 	while (jtext_iter_next(&it, NULL, &host)) {
-		const long long	 calls = count_of(jtext_child(host, "calls"));
-		const char	*name = shorten(text_of(jtext_child(host,
-				    "origin"), "", origin));
+		const long long calls = count_of(jtext_child(host, "calls"));
+		const char *name =
+		    shorten(text_of(jtext_child(host, "origin"), "", origin));
 
 		(void)fprintf(stderr, "payonce: %lld call%s to the protected "
-		    "host %s %s replayed.", calls, calls == 1 ? "" : "s", name,
-		    calls == 1 ? "was" : "were");
+		    "host %s %s replayed.", calls, plural_s(calls), name,
+		    plural(calls, "was", "were"));
 		if (!a->choices.only_replays)
 			(void)fprintf(stderr, " If it is a database or an "
 			    "index, the program got old data: from now on give "
 			    "--keep %s%s, which sends its calls directly and "
-			    "uncounted.", name, a->choices.protect[0] != NULL ?
-			    " in place of its --protect" : "");
+			    "uncounted.", name,
+			    text_if(a->choices.protect[0] != NULL,
+			    " in place of its --protect"));
 		(void)fputc('\n', stderr);
 	}
 }

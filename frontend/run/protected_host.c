@@ -11,6 +11,7 @@
 #include "common/codec.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/command/request.h"
 #include "frontend/lib/vendors/models.h"
@@ -123,11 +124,10 @@ static int
 add_host(const struct cli *cli, struct protected_host *list,
     const regex_t *form, const char *value)
 {
-	char		 text[ORIGIN_LEN - 16] = "";
-	regmatch_t	 part[6];
-	int64_t		 port = 0;
-	int		 rc = 0;
-	bool		 is_valid = strlen(value) < sizeof(text);
+	char text[ORIGIN_LEN - 16] = "";
+	regmatch_t part[6];
+	int64_t port = 0;
+	bool is_valid = strlen(value) < sizeof(text);
 
 	for (size_t i = 0; is_valid && value[i] != '\0'; i++)
 		text[i] = (char)tolower((unsigned char)value[i]);
@@ -142,42 +142,59 @@ add_host(const struct cli *cli, struct protected_host *list,
 		    "wildcard, such as api.example.com or api.example.com:8443",
 		    list == kept ? "--keep" : "--protect");
 	text[part[2].rm_eo] = '\0';
-	if (strncmp(text, "http://", 7) != 0)
-		rc = add_scheme(cli, list, "https", text + part[2].rm_so, port);
-	if (rc == 0 && strncmp(text, "https://", 8) != 0)
-		rc = add_scheme(cli, list, "http", text + part[2].rm_so, port);
-	return rc;
+
+	const char *host = text + part[2].rm_so;
+
+	if (strncmp(text, "http://", 7) != 0 &&
+	    add_scheme(cli, list, "https", host, port) != 0)
+		return EXIT_CODE_FAILED;
+	if (strncmp(text, "https://", 8) == 0)
+		return 0;
+	return add_scheme(cli, list, "http", host, port);
 }
 
 static int
 check_hosts(const struct cli *cli)
 {
-	struct conf	*conf = models_load_conf(NULL);
-	int		 rc = 0;
+	SCOPED(conf_free) struct conf *conf = models_load_conf(NULL);
 
-	for (const struct protected_host *h = hosts;
-	    rc == 0 && h->origin[0] != '\0'; h++) {
-		const char	*host = strstr(h->origin, "//") + 2;
-		const char	*vendor = find_vendor(conf, h->origin);
+	for (const struct protected_host *h = hosts; *h->origin != '\0'; h++) {
+		const char *host = strstr(h->origin, "//") + 2;
+		const char *vendor = find_vendor(conf, h->origin);
 
 		if (vendor != NULL)
-			rc = cli_usage(cli, "%s is an address of %s, whose "
+			return cli_usage(cli, "%s is an address of %s, whose "
 			    "calls are protected without --protect; leave out "
 			    "that option", host, vendor);
-		else if (find_origin(kept, h->origin)->origin[0] != '\0')
-			rc = cli_usage(cli, "give --protect or --keep for %s, "
-			    "not both", host);
+		if (find_origin(kept, h->origin)->origin[0] != '\0')
+			return cli_usage(cli,
+			    "give --protect or --keep for %s, not both", host);
 	}
-	conf_free(&conf);
-	return rc;
+	return 0;
+}
+
+static int
+add_hosts(const struct attempt *a, const regex_t *form)
+{
+	const struct run_options *c = &a->choices;
+	int rc;
+
+	for (size_t i = 0; c->protect[i] != NULL; i++)
+		if ((rc = add_host(a->cli, hosts, form, c->protect[i])) != 0)
+			return rc;
+	/* The other values name variables and vendors. */
+	for (size_t i = 0; c->keep[i] != NULL; i++)
+		if (strpbrk(c->keep[i], ".:") != NULL &&
+		    (rc = add_host(a->cli, kept, form, c->keep[i])) != 0)
+			return rc;
+	return 0;
 }
 
 int
 protected_host_parse(const struct attempt *a, bool is_own)
 {
-	const struct run_options	*c = &a->choices;
-	regex_t				 form;
-	int				 rc = 0;
+	const struct run_options *c = &a->choices;
+	regex_t form;
 
 	if (c->protect[0] != NULL && !is_own)
 		return cli_usage(a->cli, "--protect needs --real-money; at a "
@@ -187,18 +204,15 @@ protected_host_parse(const struct attempt *a, bool is_own)
 		    "does not go with --no-preload");
 	if (regcomp(&form, HOST_FORM, REG_EXTENDED) != 0)
 		return EXIT_CODE_FAILED;
-	for (size_t i = 0; rc == 0 && c->protect[i] != NULL; i++)
-		rc = add_host(a->cli, hosts, &form, c->protect[i]);
-	/* The other values name variables and vendors. */
-	for (size_t i = 0; rc == 0 && c->keep[i] != NULL; i++)
-		if (strpbrk(c->keep[i], ".:") != NULL)
-			rc = add_host(a->cli, kept, &form, c->keep[i]);
+
+	const int rc = add_hosts(a, &form);
+
 	regfree(&form);
 	while (hosts[ngiven].origin[0] != '\0')
 		ngiven++;
-	if (rc == 0 && c->protect[0] != NULL)
-		rc = check_hosts(a->cli);
-	return rc;
+	if (rc != 0 || c->protect[0] == NULL)
+		return rc;
+	return check_hosts(a->cli);
 }
 
 /* ---- the hosts of earlier starts ----------------------------------------- */
@@ -206,50 +220,49 @@ protected_host_parse(const struct attempt *a, bool is_own)
 int
 protected_host_recall(struct cli *cli, const char *run)
 {
-	PGresult	*res = db_query(cli, "SELECT a.address "
-			    "FROM payonce.run r "
-			    "JOIN payonce.run_address a USING (job_id) "
-			    "WHERE r.name = $1 AND starts_with(a.account, '"
-			    PROTECTED_PREFIX "') ORDER BY 1", 1, &run);
-	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT a.address FROM "
+	    "payonce.run r JOIN payonce.run_address a USING (job_id) WHERE "
+	    "r.name = $1 AND starts_with(a.account, '" PROTECTED_PREFIX
+	    "') ORDER BY 1", 1, &run);
 
-	for (int row = 0; rc == 0 && row < PQntuples(res); row++) {
-		const char	*origin = db_text(res, row, "address");
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	for (int row = 0; row < PQntuples(res); row++) {
+		const char *origin = db_text(res, row, "address");
 
-		if (find_origin(kept, origin)->origin[0] == '\0')
-			rc = add_origin(cli, hosts, origin);
+		if (find_origin(kept, origin)->origin[0] == '\0' &&
+		    add_origin(cli, hosts, origin) != 0)
+			return EXIT_CODE_FAILED;
 	}
-	PQclear(res);
-	return rc;
+	return 0;
 }
 
+/* Stores the hosts of this start, and adds those of earlier ones. */
 static int
-store_hosts(struct attempt *a)
+exchange_hosts(struct attempt *a)
 {
-	char	 job[24];
+	char job[24];
 
+	if (db_open(a->cli) != 0)
+		return EXIT_CODE_FAILED;
 	(void)snprintf(job, sizeof(job), "%lld", report_count(a, "job_id"));
 	for (const struct protected_host *h = hosts; h->origin[0] != '\0'; h++)
 		if (db_count(a->cli, "SELECT payonce.run_protect($1, $2, $3)",
 		    3, (const char *[]){ job, h->account, h->origin }) != 1)
 			return EXIT_CODE_FAILED;
-	return 0;
+	return protected_host_recall(a->cli, a->name);
 }
 
 int
 protected_host_remember(struct attempt *a)
 {
-	int	 rc;
-
 	/* A replay needed its hosts before it joined the instance. */
 	if (a->choices.only_replays || (a->is_new && hosts->origin[0] == '\0'))
 		return 0;
 	a->cli->conf_path = a->own->conf;
-	rc = db_open(a->cli);
-	if (rc == 0)
-		rc = store_hosts(a);
-	if (rc == 0)
-		rc = protected_host_recall(a->cli, a->name);
+
+	const int rc = exchange_hosts(a);
+
 	db_close(a->cli);
 	a->cli->conf_path = NULL;
 	return rc;
@@ -309,25 +322,28 @@ has_placeholder(const struct attempt *a, const char *value)
 bool
 protected_host_adopt(struct attempt *a, char *question)
 {
-	const char		*account = strsep(&question, "\t");
-	const char		*name, *value;
-	struct protected_host	*h = hosts;
-	struct buf		 key;
-	char			 word[SHA256_TEXT], digest[SHA256_TEXT];
-	bool			 is_done;
+	const char *account = strsep(&question, "\t");
+	const char *name, *value;
+	struct protected_host *h = hosts;
+	SCOPED_BUF struct buf key = { .max = PROTECTED_KEY_MAX };
+	char word[SHA256_TEXT], digest[SHA256_TEXT];
 
 	while (h->origin[0] != '\0' && strcmp(h->account, account) != 0)
 		h++;
-	buf_init(&key, PROTECTED_KEY_MAX);
-	is_done = h->origin[0] != '\0' && buf_puts(&key, PROTECTED_NO_KEY) == 0;
-	while (is_done && (name = strsep(&question, "\t")) != NULL &&
-	    (value = strsep(&question, "\t")) != NULL)
-		is_done = !has_placeholder(a, value) &&
-		    sha256_text(value, strlen(value), word) == 0 &&
-		    keyring_digest(word, digest) == 0 &&
-		    protected_host_put(&key, name, digest, value) == 0;
-	is_done = is_done && ((h->is_brought && gateway_has(a, account,
-	    buf_text(&key))) || bring(a, h, buf_text(&key)));
-	buf_done(&key);
-	return is_done;
+	if (h->origin[0] == '\0')
+		return false;
+	buf_puts(&key, PROTECTED_NO_KEY);
+	while ((name = strsep(&question, "\t")) != NULL &&
+	    (value = strsep(&question, "\t")) != NULL) {
+		if (has_placeholder(a, value))
+			return false;
+		if (sha256_text(value, strlen(value), word) != 0 ||
+		    keyring_digest(word, digest) != 0)
+			return false;
+		if (protected_host_put(&key, name, digest, value) != 0)
+			return false;
+	}
+	if (h->is_brought && gateway_has(a, account, buf_text(&key)))
+		return true;
+	return bring(a, h, buf_text(&key));
 }

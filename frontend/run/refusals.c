@@ -4,9 +4,12 @@
  *
  * tests/runs/t_steps.py fails if the gateway has a cause that is missing here.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
+#include "common/scope.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/run/keys.h"
 #include "frontend/run/protect_advice.h"
@@ -170,12 +173,12 @@ find(const char *code)
 static void
 advise_changed(const struct attempt *a, struct jtext cause)
 {
-	static const char *const codes[] = { "new_signature_and_time",
-				    "new_signature", "new_time" };
-	struct jtext		 found[3];
-	size_t			 first = 0;
-	bool			 has_link, has_time;
-	char			 options[64];
+	static const char *const codes[] =
+	    { "new_signature_and_time", "new_signature", "new_time" };
+	struct jtext found[3];
+	size_t first = 0;
+	bool has_link, has_time;
+	char options[64];
 
 	for (size_t i = 0; i < 3; i++)
 		found[i] = report_find(a, "causes", "code", codes[i]);
@@ -186,12 +189,12 @@ advise_changed(const struct attempt *a, struct jtext cause)
 	has_link = found[0].at != NULL || found[1].at != NULL;
 	has_time = found[0].at != NULL || found[2].at != NULL;
 	(void)snprintf(options, sizeof(options), "%s%s",
-	    has_link ? " --ignore-signatures" : "",
-	    has_time ? " --ignore-clock" : "");
+	    text_if(has_link, " --ignore-signatures"),
+	    text_if(has_time, " --ignore-clock"));
 	(void)fprintf(stderr, "  To replay the earlier responses, which are%s"
-	    "%s%s:\n", has_link ? " about the links' earlier content" : "",
-	    has_link && has_time ? " and" : "",
-	    has_time ? " of the earlier time" : "");
+	    "%s%s:\n", text_if(has_link, " about the links' earlier content"),
+	    text_if(has_link && has_time, " and"),
+	    text_if(has_time, " of the earlier time"));
 	again_print(stderr, &(struct again){ .option = options + 1 });
 	(void)fprintf(stderr, "  To buy such calls anew (up to %lld are "
 	    "recorded):\n", report_count(a, "recorded"));
@@ -201,13 +204,13 @@ advise_changed(const struct attempt *a, struct jtext cause)
 static void
 advise_redo(const struct attempt *a, struct jtext cause)
 {
-	const long long	 calls = report_length(a, "purged_tasks");
+	const long long calls = report_length(a, "purged_tasks");
 
 	(void)cause;
 	if (calls == 0)
 		return;
 	(void)fprintf(stderr, "  To buy %lld purged call%s again, and the "
-	    "calls that build on that:\n", calls, calls == 1 ? "" : "s");
+	    "calls that build on that:\n", calls, plural_s(calls));
 	objects_print_redo(report_member(a, "purged_tasks"));
 }
 
@@ -225,14 +228,14 @@ next_cause(struct jtext_iter *it, struct jtext *ret, char ret_code[TEXT_MAX])
 static long long
 count_calls(const struct attempt *a, struct jtext cause, const char *code)
 {
-	const long long	 requests = count_of(jtext_child(cause, "calls"));
-	const long long	 retries = count_of(jtext_child(report_member(a,
-			    "refused_retries"), code));
+	const long long requests = count_of(jtext_child(cause, "calls"));
+	const long long retries =
+	    count_of(jtext_child(report_member(a, "refused_retries"), code));
 
 	if (strcmp(code, "outcome_unknown") == 0 &&
 	    report_count(a, "parked") > 0)
 		return 0;
-	return requests > retries ? requests - retries : 1;
+	return MAX(requests - retries, 1);
 }
 
 long long
@@ -252,10 +255,10 @@ refusals_count(const struct attempt *a)
 void
 refusals_print(const struct attempt *a)
 {
-	struct jtext_iter	 it;
-	struct jtext		 cause;
-	char			 code[TEXT_MAX], path[TEXT_MAX];
-	const char		*comma = ":";
+	struct jtext_iter it;
+	struct jtext cause;
+	char code[TEXT_MAX], path[TEXT_MAX];
+	const char *comma = ":";
 
 	if (refusals_count(a) == 0)
 		return;
@@ -267,11 +270,11 @@ refusals_print(const struct attempt *a)
 			continue;
 		(void)fprintf(stderr, "%s %lld %s%s", comma,
 		    count_calls(a, cause, code), find(code)->words,
-		    find(code)->code != NULL ? "" : code);
+		    text_if(find(code)->code == NULL, code));
 		if (*text_of(jtext_child(cause, "path"), "", path) != '\0')
-			(void)fprintf(stderr, " (%s%s)", path, count_of(
-			    jtext_child(cause, "paths")) > 1 ? " and others" :
-			    "");
+			(void)fprintf(stderr, " (%s%s)", path, text_if(
+			    count_of(jtext_child(cause, "paths")) > 1,
+			    " and others"));
 		comma = ",";
 	}
 	(void)fputc('\n', stderr);
@@ -280,17 +283,18 @@ refusals_print(const struct attempt *a)
 static void
 print_step(const struct attempt *a, const struct refusal *r)
 {
-	char	*command = r->verb != NULL ? summary_verb_command(a) : NULL;
+	if (r->verb == NULL) {
+		(void)fprintf(stderr, "  %s.\n", r->step);
+		return;
+	}
 
-	(void)fprintf(stderr, "  %s%s\n", r->step, r->verb != NULL ? ":" : ".");
-	if (r->verb != NULL)
-		(void)fprintf(stderr, "    %s %s", command != NULL ? command :
-		    "payonce", r->verb);
-	if (r->verb != NULL && strncmp(r->verb, "list", 4) == 0)
+	SCOPED_TEXT char *command = summary_verb_command(a);
+
+	(void)fprintf(stderr, "  %s:\n    %s %s", r->step,
+	    text_or(command, "payonce"), r->verb);
+	if (strncmp(r->verb, "list", 4) == 0)
 		(void)fprintf(stderr, " --job %lld", report_count(a, "job_id"));
-	if (r->verb != NULL)
-		(void)fputc('\n', stderr);
-	mem_free(command);
+	(void)fputc('\n', stderr);
 }
 
 struct refusal_needs

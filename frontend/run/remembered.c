@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/run/protected_host.h"
 #include "frontend/run/run.h"
@@ -94,9 +96,9 @@ put_options(const struct attempt *a, FILE *out)
 void
 remembered_print(const struct attempt *a)
 {
-	char	*words = NULL;
-	size_t	 len = 0;
-	FILE	*out = open_memstream(&words, &len);
+	SCOPED_LINE char *words = NULL;
+	size_t len = 0;
+	FILE *out = open_memstream(&words, &len);
 
 	if (out == NULL)
 		return;
@@ -104,5 +106,4 @@ remembered_print(const struct attempt *a)
 	if (fclose(out) == 0 && len > 0)
 		(void)fprintf(stderr, "payonce: run %s remembers%s\n", a->name,
 		    words);
-	free(words);
 }

@@ -1,12 +1,17 @@
 /*
  * report.c - asks the gateway what it serves, and what an attempt has cost.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/lib/command/exchange.h"
+#include "frontend/lib/command/json_text.h"
 #include "frontend/run/run.h"
 #include "provider/json.h"
 
@@ -39,29 +44,28 @@ report_has_requests(const struct attempt *a)
 static CURLcode
 transfer(struct attempt *a, const char *url, bool is_put, struct buf *body)
 {
-	char *const	 headers[] = { mem_printf("Authorization: Bearer %s",
-			    a->key), NULL };
-	struct exchange	 x = { .url = url, .method = is_put ? "PUT" : "GET",
-			    .headers = headers, .timeout_s = TIMEOUT_S };
-	const CURLcode	 code = headers[0] != NULL ? exchange_run(&x, body) :
-			    CURLE_OUT_OF_MEMORY;
+	SCOPED_TEXT char *authorization =
+	    mem_printf("Authorization: Bearer %s", a->key);
+	char *const headers[] = { authorization, NULL };
+	struct exchange x = { .url = url, .method = is_put ? "PUT" : "GET",
+	    .headers = headers, .timeout_s = TIMEOUT_S };
+	const CURLcode code = exchange_run(&x, body);
 
 	if (code == CURLE_OK)
 		a->status = x.status;
-	mem_free(headers[0]);
 	return code;
 }
 
 static bool
 fetch(struct attempt *a, const char *query, bool is_put)
 {
-	char		*url = mem_printf("%s%s", a->url, query);
-	struct buf	 body;
-	CURLcode	 code;
+	SCOPED_TEXT char *url = mem_printf("%s%s", a->url, query);
+	SCOPED_BUF struct buf body = { .max = REPORT_MAX };
 
-	buf_init(&body, REPORT_MAX);
 	a->status = 0;
-	code = transfer(a, url, is_put, &body);
+
+	const CURLcode code = transfer(a, url, is_put, &body);
+
 	buf_done(&a->report);
 	buf_init(&a->report, REPORT_MAX);
 	if (jtext_clean(buf_text(&body), buf_left(&body), &a->report) != 0)
@@ -73,8 +77,6 @@ fetch(struct attempt *a, const char *query, bool is_put)
 	    jtext_type(report_member(a, "message")) == JTEXT_STRING &&
 	    jtext_put_text(report_member(a, "message"), &body) == 0)
 		(void)strlcpy(a->error, buf_text(&body), sizeof(a->error));
-	buf_done(&body);
-	mem_free(url);
 	return a->status == 200 &&
 	    jtext_type(report_member(a, "accounts")) == JTEXT_ARRAY;
 }
@@ -95,16 +97,17 @@ report_put(struct attempt *a, const char *query)
 struct jtext
 report_prefix(const struct attempt *a, const char *vendor)
 {
-	struct jtext_iter	 it;
-	struct jtext		 account, prefix = { 0 };
+	struct jtext_iter it;
+	struct jtext account, prefix = { 0 };
 
 	jtext_iter_init(&it, report_member(a, "accounts"));
 	while (!jtext_is(prefix, vendor) &&
 	    jtext_iter_next(&it, NULL, &account))
 		if (jtext_is(jtext_child(account, "key"), vendor))
 			prefix = jtext_child(account, "prefix");
-	return jtext_type(prefix) == JTEXT_STRING ? prefix :
-	    (struct jtext){ 0 };
+	if (jtext_type(prefix) != JTEXT_STRING)
+		return (struct jtext){};
+	return prefix;
 }
 
 struct jtext
@@ -124,29 +127,27 @@ report_find(const struct attempt *a, const char *list, const char *member,
 bool
 report_openai_path(const struct attempt *a, char *ret, size_t cap)
 {
-	struct jtext_iter	 it;
-	struct jtext		 account, prefix = report_prefix(a, "openai");
+	struct jtext_iter it;
+	struct jtext account, prefix = report_prefix(a, "openai");
 	/* "/openai/v1" is also the bare path of these two. */
-	const bool		 collides =
-				    report_prefix(a, "groq").at != NULL ||
-				    report_prefix(a, "azure_openai").at != NULL;
-	char			 name[PREFIX_MAX] = "v1", path[TEXT_MAX];
-	size_t			 chats = 0;
+	const bool collides = report_prefix(a, "groq").at != NULL ||
+	    report_prefix(a, "azure_openai").at != NULL;
+	char name[PREFIX_MAX] = "v1", path[TEXT_MAX];
+	size_t chats = 0;
 
 	if (prefix.at != NULL) {
 		json_copy(prefix, name, sizeof(name));
 		account = report_find(a, "accounts", "prefix", name);
 		/* The gateway adds a path that is too long to repeat here. */
 		if ((size_t)snprintf(ret, cap, "/%s%s", name, text_of(
-		    jtext_child(account, "path"), collides ? "" : "/v1",
+		    jtext_child(account, "path"), text_if(!collides, "/v1"),
 		    path)) >= cap)
 			(void)snprintf(ret, cap, "/%s", name);
 		return true;
 	}
 	jtext_iter_init(&it, report_member(a, "accounts"));
 	while (jtext_iter_next(&it, NULL, &account)) {
-		const struct jtext	 has_chat = jtext_child(account,
-					    "has_chat");
+		const struct jtext has_chat = jtext_child(account, "has_chat");
 
 		if (is_true(has_chat)) {
 			prefix = jtext_child(account, "prefix");
@@ -169,9 +170,9 @@ is_true(struct jtext v)
 long long
 count_of(struct jtext v)
 {
-	const int64_t	 n = json_count(v);
+	const int64_t n = json_count(v);
 
-	return n > 0 ? n : 0;
+	return MAX(n, 0);
 }
 
 long long
@@ -196,12 +197,11 @@ report_length(const struct attempt *a, const char *name)
 const char *
 text_of(struct jtext v, const char *absent, char ret[TEXT_MAX])
 {
-	char	*text = NULL;
+	SCOPED_TEXT char *text = NULL;
 
 	if (jtext_type(v) == JTEXT_STRING)
-		(void)jtext_dup_text(v, &text);
-	(void)strlcpy(ret, text != NULL ? text : absent, TEXT_MAX);
-	mem_free(text);
+		text = json_text_dup(v);
+	(void)strlcpy(ret, text_or(text, absent), TEXT_MAX);
 	text_clean(ret, strlen(ret));
 	for (unsigned char *at = (unsigned char *)ret; *at != '\0'; at++)
 		if (*at < ' ' || *at == 0x7f)

@@ -8,15 +8,18 @@
 
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/codec.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/statedir/sandbox.h"
 #include "common/text.h"
 #include "conf/runs.h"
@@ -54,17 +57,18 @@ read_key(struct attempt *a, const char *path)
 static int
 read_conf(struct attempt *a)
 {
-	struct conf	*conf = db_conf(a->cli, "correct the file", "add "
-			    "--real-money to use your own keys without a "
-			    "service, or set PAYONCE_GATEWAY");
-	const char	*listen, *port;
-	char		*path;
+	SCOPED(conf_free) struct conf *conf =
+	    db_conf(a->cli, "correct the file", "add --real-money to use your "
+	    "own keys without a service, or set PAYONCE_GATEWAY");
 
 	if (conf == NULL)
 		return EXIT_CODE_FAILED;
-	listen = conf->gateway.listen != NULL ? conf->gateway.listen :
-	    GATEWAY_LISTEN;
-	port = strrchr(listen, ':');
+
+	const char *listen = text_or(conf->gateway.listen, GATEWAY_LISTEN);
+	const char *port = strrchr(listen, ':');
+	SCOPED_TEXT char *path =
+	    mem_printf("%s/../gateway.key", conf->state_dir);
+
 	if (conf->gateway.public_url != NULL && conf->gateway.listen == NULL)
 		a->origin = mem_strdup(conf->gateway.public_url);
 	else if (strncmp(listen, "0.0.0.0:", 8) == 0)
@@ -75,11 +79,8 @@ read_conf(struct attempt *a)
 		a->origin = mem_printf("http://%s", listen);
 	if (a->key == NULL && conf->mock_port != 0)
 		a->key = sandbox_read_key(conf->secrets_dir);
-	path = mem_printf("%s/../gateway.key", conf->state_dir);
 	if (a->key == NULL)
 		(void)read_key(a, path);
-	mem_free(path);
-	conf_free(&conf);
 	return 0;
 }
 
@@ -88,7 +89,6 @@ find_gateway(struct attempt *a, const char *key_file)
 {
 	static const char *const names[][2] = { { "PAYONCE_GATEWAY" },
 				    { "PAYONCE_KEY" } };
-	size_t			 len;
 
 	if (a->cli->conninfo != NULL && (!a->choices.retries_parked ||
 	    sdk_variable(names[0]) == NULL))
@@ -100,12 +100,16 @@ find_gateway(struct attempt *a, const char *key_file)
 	}
 	if (a->key == NULL && sdk_variable(names[1]) != NULL)
 		a->key = mem_strdup(getenv(names[1][0]));
-	if (a->cli->conf_path != NULL || sdk_variable(names[0]) == NULL)
-		return start_need_service(a->cli) != 0 ? EXIT_CODE_FAILED :
-		    read_conf(a);
+	if (a->cli->conf_path != NULL || sdk_variable(names[0]) == NULL) {
+		if (start_need_service(a->cli) != 0)
+			return EXIT_CODE_FAILED;
+		return read_conf(a);
+	}
 	a->origin = mem_strdup(getenv(names[0][0]));
-	if (a->origin != NULL && (len = strlen(a->origin)) > 0 &&
-	    a->origin[len - 1] == '/')
+
+	const size_t len = strlen(a->origin);
+
+	if (len > 0 && a->origin[len - 1] == '/')
 		a->origin[len - 1] = '\0';
 	return 0;
 }
@@ -117,37 +121,38 @@ bypass_proxy(const struct attempt *a)
 	static const char *const proxies[] = { "http_proxy", "HTTP_PROXY",
 				    "all_proxy", "ALL_PROXY", NULL };
 	static const char *const lists[] = { "no_proxy", "NO_PROXY", NULL };
-	const char		*old = sdk_value(lists);
-	char			*list;
+	const char *old = sdk_value(lists);
 
 	if (sdk_variable(proxies) == NULL ||
 	    strstr(a->origin, "//127.0.0.1:") == NULL ||
 	    text_is_same(old, "*"))
 		return;
-	list = mem_printf("127.0.0.1%s%s", old != NULL ? "," : "",
-	    old != NULL ? old : "");
-	for (size_t i = 0; list != NULL && lists[i] != NULL; i++)
+
+	SCOPED_TEXT char *list = mem_printf("127.0.0.1%s%s",
+	    text_if(old != NULL, ","), text_or_empty(old));
+
+	for (size_t i = 0; lists[i] != NULL; i++)
 		(void)setenv(lists[i], list, 1);
-	mem_free(list);
 }
 
 /* A user of the gateway may have a client key in an SDK's variable. */
 static bool
 try_sdk_keys(struct attempt *a)
 {
-	const char	*key, *url;
-
 	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
-		if (a->status != 401 || (key = sdk_value(s->keys)) == NULL)
+		const char *key = sdk_value(s->keys), *url = sdk_value(s->urls);
+
+		if (a->status != 401 || key == NULL)
 			continue;
 		/* A vendor's key must not go to another machine. */
-		if ((url = sdk_value(s->urls)) == NULL ?
-		    strstr(a->origin, "//127.0.0.1:") == NULL :
+		if (url == NULL && strstr(a->origin, "//127.0.0.1:") == NULL)
+			continue;
+		if (url != NULL &&
 		    strncmp(url, a->origin, strlen(a->origin)) != 0)
 			continue;
 		mem_free(a->key);
-		if ((a->key = mem_strdup(key)) != NULL &&
-		    report_get(a, ""))
+		a->key = mem_strdup(key);
+		if (report_get(a, ""))
 			return true;
 	}
 	return false;
@@ -160,42 +165,53 @@ try_sdk_keys(struct attempt *a)
 static int
 make_id(struct attempt *a)
 {
-	char	 nonce[REPLAY_NONCE + 1], digest[SHA256_TEXT];
+	char nonce[REPLAY_NONCE + 1], digest[SHA256_TEXT];
 
 	(void)snprintf(nonce, sizeof(nonce), "%08x%08x", arc4random(),
 	    arc4random());
 	(void)strlcpy(a->id, nonce, sizeof(a->id));
 	if (a->own == NULL || !a->choices.only_replays)
 		return 0;
-	return keyring_digest(a->key, digest) != 0 ? EXIT_CODE_FAILED :
-	    conf_make_replay_id(digest, a->name, nonce, a->id);
+	if (keyring_digest(a->key, digest) != 0)
+		return EXIT_CODE_FAILED;
+	return conf_make_replay_id(digest, a->name, nonce, a->id);
+}
+
+static void
+report_failed_start(const struct attempt *a, bool is_own)
+{
+	const char *next = "start payonced with a gateway { } section, or add "
+	    "--real-money";
+
+	if (a->status == 400)
+		next = NULL;
+	else if (is_own)
+		next = "see log/payonced.log in the state directory";
+	cli_fail(a->cli, next, "the gateway at %s: %s", a->origin,
+	    a->status == 200 ? "it does not serve all of your keys" : a->error);
 }
 
 /* vendors: what our own instance is about to serve; NULL without one. */
 static int
 begin(struct attempt *a, const char *vendors)
 {
-	const struct mono	 deadline = mono_add_ms(mono_now(),
-				    vendors != NULL ? OWN_START_MS : START_MS);
-	const bool		 has_key = a->key != NULL;
-	char			 refusal[sizeof(a->error)] = "";
-	struct buf		 name;
+	const struct mono deadline =
+	    mono_add_ms(mono_now(), vendors != NULL ? OWN_START_MS : START_MS);
+	const bool has_key = a->key != NULL;
+	char refusal[sizeof(a->error)] = "";
+	SCOPED_BUF struct buf name = { .max = 3 * strlen(a->name) + 1 };
 
 	if (!has_key)
 		a->key = mem_strdup(DEFAULT_KEY);
-	if (a->key == NULL || make_id(a) != 0)
+	if (make_id(a) != 0)
 		return EXIT_CODE_FAILED;
-	buf_init(&name, 3 * strlen(a->name) + 1);
-	if (a->origin != NULL && codec_put_percent(&name, a->name,
-	    strlen(a->name), CODEC_COMPONENT) == 0)
-		a->url = mem_printf("%s/run/%s/%s", a->origin, buf_text(&name),
-		    a->id);
-	buf_done(&name);
-	if (a->origin == NULL || a->url == NULL)
+	if (codec_put_percent(&name, a->name, strlen(a->name),
+	    CODEC_COMPONENT) != 0)
 		return EXIT_CODE_FAILED;
+	a->url = mem_printf("%s/run/%s/%s", a->origin, buf_text(&name), a->id);
 	bypass_proxy(a);
 	do {
-		if (report_get(a, vendors != NULL ? "?keys" : "")) {
+		if (report_get(a, text_if(vendors != NULL, "?keys"))) {
 			if (vendors == NULL || keys_are_loaded(a, vendors))
 				return 0;
 			continue;
@@ -211,11 +227,7 @@ begin(struct attempt *a, const char *vendors)
 		    "--key-file FILE", "the gateway at %s needs a valid client "
 		    "key: %s", a->origin, refusal);
 	else
-		cli_fail(a->cli, a->status == 400 ? NULL : vendors != NULL ?
-		    "see log/payonced.log in the state directory" : "start "
-		    "payonced with a gateway { } section, or add --real-money",
-		    "the gateway at %s: %s", a->origin, a->status == 200 ?
-		    "it does not serve all of your keys" : a->error);
+		report_failed_start(a, vendors != NULL);
 	return EXIT_CODE_FAILED;
 }
 
@@ -287,7 +299,7 @@ check_words(const struct attempt *a, const struct run_instance *instance,
 static int
 run_attempt(struct attempt *a, char **argv)
 {
-	int	 rc = begin(a, a->own != NULL ? a->own->vendors : NULL);
+	int rc = begin(a, a->own != NULL ? a->own->vendors : NULL);
 
 	if (rc != 0)
 		return rc;
@@ -297,12 +309,11 @@ run_attempt(struct attempt *a, char **argv)
 	learn_sdks(a);
 	if (a->own != NULL && (rc = keys_check_exported(a)) != 0)
 		return rc;
-	rc = run_options_apply(a);
-	if (rc == 0 && a->own != NULL)
-		rc = protected_host_remember(a);
-	if (rc == 0)
-		rc = variables_export(a);
-	if (rc != 0)
+	if ((rc = run_options_apply(a)) != 0)
+		return rc;
+	if (a->own != NULL && (rc = protected_host_remember(a)) != 0)
+		return rc;
+	if ((rc = variables_export(a)) != 0)
 		return rc;
 	if (wait_is_interrupted())
 		return 128 + (wait_is_terminated() ? SIGTERM : SIGINT);
@@ -326,13 +337,13 @@ defer_signals(struct attempt *a, bool awaits_stop)
 int
 cmd_run(struct cli *cli, int argc, char **argv)
 {
-	struct attempt		 a = { .cli = cli, .watcher_fd = -1 };
-	struct run_options	*c = &a.choices;
-	struct run_instance	 instance = { .origin = NULL };
-	const char		*key_file = NULL;
-	const char		*max_spend = NULL, *expected = NULL;
-	bool			 is_own = false;
-	const struct opt	 opts[] = {
+	struct attempt a = { .cli = cli, .watcher_fd = -1 };
+	struct run_options *c = &a.choices;
+	struct run_instance instance = { .origin = NULL };
+	const char *key_file = NULL;
+	const char *max_spend = NULL, *expected = NULL;
+	bool is_own = false;
+	const struct opt opts[] = {
 		OPT_FLAG("real-money", &is_own,
 		    "buys with your keys: OPENAI_API_KEY, FAL_KEY, ..."),
 		OPT("env-file", "FILE", &c->env_file,
@@ -394,8 +405,8 @@ cmd_run(struct cli *cli, int argc, char **argv)
 		    "the same by the most that the call can cost"),
 		OPT("rebuy-total", "USD", &c->rebuy_total,
 		    "the most that the run buys again (default: 2)") };
-	const size_t		 nopts = sizeof(opts) / sizeof(*opts);
-	int			 rc;
+	const size_t nopts = countof(opts);
+	int rc;
 
 	opts_line.has_command = true;
 	if (!opts_scan(argc, argv, opts, nopts))
@@ -420,8 +431,9 @@ cmd_run(struct cli *cli, int argc, char **argv)
 	instance.options.asks_nothing = c->is_yes || c->rebuy_below != NULL;
 	instance.options.only_replays = c->only_replays;
 	instance.options.protected_hosts = protected_host_list();
-	if ((rc = check_words(&a, &instance, is_own, key_file)) != 0 ||
-	    (rc = protected_host_parse(&a, is_own)) != 0)
+	if ((rc = check_words(&a, &instance, is_own, key_file)) != 0)
+		return rc;
+	if ((rc = protected_host_parse(&a, is_own)) != 0)
 		return rc;
 	/* It applies to the run alone, and may be "none". */
 	instance.options.estimate = NULL;

@@ -181,8 +181,8 @@ void	 repeat_failure_print(const struct attempt *);
 
 /* context.c */
 
-/* Appends the command's time zone and directory to a query; 0 or PO_ENOMEM. */
-int	 context_put(const struct attempt *, struct buf *query);
+/* Appends the command's time zone and directory to a query. */
+void	 context_put(const struct attempt *, struct buf *query);
 /* Warns if the run was last started in another directory that still exists. */
 void	 context_warn(const struct attempt *);
 

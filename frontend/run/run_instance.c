@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/command/exit_wait.h"
@@ -36,10 +37,10 @@ static void
 pretend_vendor(const struct sdk *s, const struct conf *conf,
     const char *address)
 {
-	const struct conf_provider	*p = conf != NULL ?
-					    conf_find_provider(conf,
-					    s->vendor) : NULL;
+	const struct conf_provider *p = NULL;
 
+	if (conf != NULL)
+		p = conf_find_provider(conf, s->vendor);
 	if (sdk_variable(s->keys) == NULL && s->fallback != NULL)
 		(void)setenv(s->fallback, PLACEHOLDER, 1);
 	else if (sdk_variable(s->keys) == NULL)
@@ -54,19 +55,23 @@ pretend_vendor(const struct sdk *s, const struct conf *conf,
 static const char *
 vendor_of(const struct conf *conf, const char *account)
 {
-	const struct conf_provider	*p = conf != NULL && account != NULL ?
-					    conf_find_provider(conf, account) :
-					    NULL;
+	if (conf == NULL || account == NULL)
+		return account;
 
-	return p != NULL ? provider_secret_name(p->provider) : account;
+	const struct conf_provider *p = conf_find_provider(conf, account);
+
+	if (p == NULL)
+		return account;
+	return provider_secret_name(p->provider);
 }
 
 /* The vendors that the run has used get placeholders, and so do real keys. */
 static void
 pretend_keys(const struct run_instance *o, const PGresult *res)
 {
-	struct conf	*conf = instance_load_conf(&o->options, NULL);
-	const char	*variable;
+	SCOPED(conf_free) struct conf *conf =
+	    instance_load_conf(&o->options, NULL);
+	const char *variable;
 
 	if (conf != NULL)
 		sdks_add(conf);
@@ -80,7 +85,6 @@ pretend_keys(const struct run_instance *o, const PGresult *res)
 				pretend_vendor(s, conf, db_text(res, row,
 				    "address"));
 	}
-	conf_free(&conf);
 }
 
 static int
@@ -93,32 +97,45 @@ refuse_replay(const struct cli *cli, const struct run_instance *o,
 	return EXIT_CODE_FAILED;
 }
 
+/* The run's addresses, after its protected hosts were recalled; or NULL. */
+static PGresult *
+read_addresses(struct cli *cli, const char *run)
+{
+	if (db_open(cli) != 0)
+		return NULL;
+
+	PGresult *res = db_query(cli, addresses_sql, 1, &run);
+
+	if (res == NULL || protected_host_recall(cli, run) == 0)
+		return res;
+	PQclear(res);
+	return NULL;
+}
+
 static int
 join_replay(struct cli *cli, struct run_instance *o, const char *run)
 {
-	struct instance	 visit = { .state = o->options.state };
-	PGresult	*res = NULL;
-	int		 rc;
+	struct instance visit = { .state = o->options.state };
+	int rc;
 
 	if (access(visit.state, F_OK) != 0)
 		return refuse_replay(cli, o, run);
 	if ((rc = instance_join(cli, &visit, INSTANCE_VERB)) != 0)
 		return rc;
 	cli->conf_path = visit.conf;
-	if ((rc = db_open(cli)) == 0 &&
-	    (res = db_query(cli, addresses_sql, 1, &run)) == NULL)
-		rc = EXIT_CODE_FAILED;
-	if (rc == 0)
-		rc = protected_host_recall(cli, run);
+
+	SCOPED_ROWS PGresult *res = read_addresses(cli, run);
+
 	db_close(cli);
 	cli->conf_path = NULL;
-	if (rc == 0 && PQntuples(res) == 0)
+	if (res == NULL) {
+		rc = EXIT_CODE_FAILED;
+	} else if (PQntuples(res) == 0) {
 		rc = refuse_replay(cli, o, run);
-	if (rc == 0) {
+	} else {
 		pretend_keys(o, res);
 		rc = instance_join(cli, &o->options, INSTANCE_RUN);
 	}
-	PQclear(res);
 	instance_leave(&visit);
 	return rc;
 }
@@ -153,16 +170,16 @@ static bool
 open_job(struct cli *cli, const struct run_instance *o, const char *run,
     char ret[JOB_SIZE])
 {
-	PGresult	*res = NULL;
+	SCOPED_ROWS PGresult *res = NULL;
 
 	cli->conf_path = o->conf;
 	if (db_open(cli) == 0)
 		res = db_query(cli, "SELECT job_id FROM payonce.run WHERE name "
 		    "= $1", 1, &run);
 	cli->conf_path = NULL;
-	(void)strlcpy(ret, PQntuples(res) > 0 ? PQgetvalue(res, 0, 0) : "",
-	    JOB_SIZE);
-	PQclear(res);
+	if (PQntuples(res) == 0)
+		return false;
+	(void)strlcpy(ret, PQgetvalue(res, 0, 0), JOB_SIZE);
 	return ret[0] != '\0';
 }
 

@@ -7,10 +7,11 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/codec.h"
-#include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/run/keyring.h"
 #include "frontend/run/run.h"
@@ -98,9 +99,9 @@ run_options_merge(const struct cli *cli, struct run_options *c,
 		return cli_usage(cli, "give --rebuy-below or " REBUY_EXPECTED
 		    ", not both");
 	c->limit_option = c->limit != NULL ? "--limit" : "--max-spend";
-	c->limit = max_spend != NULL ? max_spend : c->limit;
+	c->limit = text_or(max_spend, c->limit);
 	c->rebuy_option = expected != NULL ? REBUY_EXPECTED : "--rebuy-below";
-	c->rebuy_below = expected != NULL ? expected : c->rebuy_below;
+	c->rebuy_below = text_or(expected, c->rebuy_below);
 	return 0;
 }
 
@@ -195,9 +196,9 @@ refuse_address(const struct attempt *a, struct jtext moved)
 static int
 refuse_pass(const struct attempt *a)
 {
-	const bool	 has_limit = jtext_type(report_member(a, "limit")) ==
-			    JTEXT_STRING;
-	char		 name[TEXT_MAX] = "", *command;
+	const bool has_limit =
+	    jtext_type(report_member(a, "limit")) == JTEXT_STRING;
+	char name[TEXT_MAX] = "";
 
 	json_copy(report_member(a, "budget"), name, sizeof(name));
 	if (has_limit)
@@ -210,68 +211,69 @@ refuse_pass(const struct attempt *a)
 	if (has_limit) {
 		(void)fputs("  To run without its limit:\n", stderr);
 		summary_print_again(a->choices.limit_option, "none");
-	} else if ((command = summary_verb_command(a)) != NULL) {
+		return EXIT_CODE_FAILED;
+	}
+
+	SCOPED_TEXT char *command = summary_verb_command(a);
+
+	if (command != NULL)
 		(void)fprintf(stderr, "  Leave out --pass, or remove that "
 		    "budget: from the --settings, or with\n    %s budget "
 		    "--limit none\n", command);
-		mem_free(command);
-	}
 	return EXIT_CODE_FAILED;
 }
 
+static void
+put_escaped(struct buf *out, const char *before, const char *text)
+{
+	buf_puts(out, before);
+	(void)codec_put_percent(out, text, strlen(text), CODEC_COMPONENT);
+}
+
 /* The values were checked, and only paths need escapes. */
-static int
+static void
 put_query(const struct attempt *a, struct buf *out)
 {
-	const struct run_options	*c = &a->choices;
-	int				 rc = buf_puts(out, "?begin=");
+	const struct run_options *c = &a->choices;
 
-	if (rc == 0 && c->limit != NULL)
-		rc = buf_printf(out, "&limit=%s", c->limit);
-	if (rc == 0 && c->new_address != NULL)
-		rc = buf_printf(out, "&new_address=%s", c->new_address);
-	for (size_t i = 0; rc == 0 && c->redo[i] != NULL; i++)
-		rc = buf_printf(out, "%s%s", i == 0 ? "&redo=" : ",",
-		    c->redo[i]);
-	if (rc == 0 && (c->only_replays || c->is_fresh))
-		rc = buf_printf(out, "&replay=%s", c->is_fresh ? "unreceived" :
-		    "only");
-	if (rc == 0 && c->ignores_signatures)
-		rc = buf_puts(out, "&signatures=ignore");
-	if (rc == 0 && c->ignores_clock)
-		rc = buf_puts(out, "&clock=ignore");
-	if (rc == 0 && c->buys_changed)
-		rc = buf_puts(out, "&changed=buy");
-	if (rc == 0)
-		rc = context_put(a, out);
-	if (rc == 0 && c->park != NULL)
-		rc = buf_printf(out, "&park=%s", c->park);
-	if (rc == 0 && a->own != NULL)
-		rc = buf_puts(out, "&paths=all");
-	if (rc == 0 && a->own != NULL && !c->only_replays &&
-	    (rc = buf_puts(out, "&vendors=")) == 0)
-		rc = codec_put_percent(out, a->own->vendors,
-		    strlen(a->own->vendors), CODEC_COMPONENT);
-	for (size_t i = 0; rc == 0 && c->price[i] != NULL; i++)
-		if ((rc = buf_puts(out, i == 0 ? "&price=" : "%20")) == 0)
-			rc = codec_put_percent(out, c->price[i],
-			    strlen(c->price[i]), CODEC_COMPONENT);
-	return rc;
+	buf_puts(out, "?begin=");
+	if (c->limit != NULL)
+		buf_printf(out, "&limit=%s", c->limit);
+	if (c->new_address != NULL)
+		buf_printf(out, "&new_address=%s", c->new_address);
+	for (size_t i = 0; c->redo[i] != NULL; i++)
+		buf_printf(out, "%s%s", i == 0 ? "&redo=" : ",", c->redo[i]);
+	if (c->is_fresh)
+		buf_puts(out, "&replay=unreceived");
+	else if (c->only_replays)
+		buf_puts(out, "&replay=only");
+	if (c->ignores_signatures)
+		buf_puts(out, "&signatures=ignore");
+	if (c->ignores_clock)
+		buf_puts(out, "&clock=ignore");
+	if (c->buys_changed)
+		buf_puts(out, "&changed=buy");
+	context_put(a, out);
+	if (c->park != NULL)
+		buf_printf(out, "&park=%s", c->park);
+	if (a->own != NULL)
+		buf_puts(out, "&paths=all");
+	if (a->own != NULL && !c->only_replays)
+		put_escaped(out, "&vendors=", a->own->vendors);
+	for (size_t i = 0; c->price[i] != NULL; i++)
+		put_escaped(out, i == 0 ? "&price=" : "%20", c->price[i]);
 }
 
 static int
 tell_gateway(struct attempt *a)
 {
-	struct buf	 query;
-	int		 rc;
+	SCOPED_BUF struct buf query = { .max = QUERY_MAX };
 
-	buf_init(&query, QUERY_MAX);
-	rc = put_query(a, &query) == 0 && (buf_left(&query) == 0 ||
-	    report_put(a, buf_text(&query))) ? 0 : EXIT_CODE_FAILED;
-	if (rc != 0)
-		cli_fail(a->cli, NULL, "run %s: %s", a->name, a->error);
-	buf_done(&query);
-	return rc;
+	put_query(a, &query);
+	if (buf_status(&query) == 0 && report_put(a, buf_text(&query)))
+		return 0;
+	cli_fail(a->cli, NULL, "run %s: %s", a->name, a->error);
+	return EXIT_CODE_FAILED;
 }
 
 static void
@@ -294,49 +296,50 @@ say_redo_last(const struct attempt *a)
 static int
 decide(struct attempt *a, const char *job)
 {
-	const struct run_options	*c = &a->choices;
-	struct buf			 paths;
-	PGresult			*res;
-	int				 rc = 0;
+	const struct run_options *c = &a->choices;
+	const char *by = c->remembered.is_yes ? c->remembered.by : cli_who();
+	SCOPED_BUF struct buf paths = { .max = QUERY_MAX };
 
-	buf_init(&paths, QUERY_MAX);
-	for (size_t i = 0; rc == 0 && c->pass[i] != NULL; i++)
-		rc = buf_printf(&paths, "%s%s", i > 0 ? " " : "", c->pass[i]);
-	res = rc != 0 ? NULL : db_query(a->cli, "SELECT payonce.run_decide($1, "
-	    "$2, $3, $4, $5, string_to_array($6, ' ')) AS is_known", 6,
-	    (const char *[]){ job, a->id, c->remembered.is_yes ?
-	    c->remembered.by : cli_who(), c->rebuy_below,
-	    c->rebuy_total != NULL ? c->rebuy_total : REBUY_TOTAL,
-	    buf_text(&paths) });
-	rc = res != NULL && db_bool(res, 0, "is_known") ? 0 : EXIT_CODE_FAILED;
-	if (res != NULL && rc != 0)
+	for (size_t i = 0; c->pass[i] != NULL; i++)
+		buf_printf(&paths, "%s%s", text_if(i > 0, " "), c->pass[i]);
+	if (buf_status(&paths) != 0)
+		return EXIT_CODE_FAILED;
+
+	SCOPED_ROWS PGresult *res = db_query(a->cli, "SELECT "
+	    "payonce.run_decide($1, $2, $3, $4, $5, string_to_array($6, ' ')) "
+	    "AS is_known", 6, (const char *[]){ job, a->id, by, c->rebuy_below,
+	    text_or(c->rebuy_total, REBUY_TOTAL), buf_text(&paths) });
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	if (!db_bool(res, 0, "is_known")) {
 		cli_fail(a->cli, "give the service's payonce.conf with -c",
 		    "that database is not the one of the gateway at %s",
 		    a->origin);
-	PQclear(res);
-	buf_done(&paths);
-	if (rc == 0 && strcmp(c->rebuy_option, "--rebuy-below") != 0 &&
+		return EXIT_CODE_FAILED;
+	}
+	if (strcmp(c->rebuy_option, "--rebuy-below") != 0 &&
 	    db_count(a->cli, "SELECT payonce.run_decide_expected($1, $2, $3)",
-	    3, (const char *[]){ job, a->id, c->remembered.is_yes ? "t" :
-	    "f" }) != 1)
-		rc = EXIT_CODE_FAILED;
-	if (rc == 0 && c->estimate != NULL &&
+	    3, (const char *[]){ job, a->id,
+	    bool_param(c->remembered.is_yes) }) != 1)
+		return EXIT_CODE_FAILED;
+	if (c->estimate != NULL &&
 	    db_count(a->cli, "SELECT payonce.run_set_estimate($1, $2, "
 	    "nullif($3, 'none')::numeric)", 3,
 	    (const char *[]){ job, a->id, c->estimate }) != 1)
-		rc = EXIT_CODE_FAILED;
-	return rc;
+		return EXIT_CODE_FAILED;
+	return 0;
 }
 
 /* payonce.run_retried() goes by the note. */
 static int
 tell_database(struct attempt *a)
 {
-	const struct retry_options	 o = { .actor = cli_who(),
+	const struct retry_options o = { .actor = cli_who(),
 	    .note = "run --retry-parked", .is_yes = a->choices.is_yes };
-	const char			*conf_path = a->cli->conf_path;
-	char				 job[24];
-	int				 rc;
+	const char *conf_path = a->cli->conf_path;
+	char job[24];
+	int rc;
 
 	(void)snprintf(job, sizeof(job), "%lld",
 	    (long long)json_count(report_member(a, "job_id")));
@@ -349,10 +352,9 @@ tell_database(struct attempt *a)
 		    "your client key, or decide with `payonce resolve`",
 		    "at a service, --retry-parked needs an operator's rights");
 	if (rc == 0 && a->choices.retries_parked) {
-		PGresult	*parked = parked_list(a->cli, job);
+		SCOPED_ROWS PGresult *parked = parked_list(a->cli, job);
 
 		rc = parked_retry(a->cli, parked, &o, stderr);
-		PQclear(parked);
 	}
 	db_close(a->cli);
 	a->cli->conf_path = conf_path;
@@ -377,17 +379,14 @@ recall_decision(struct attempt *a)
 int
 run_options_apply(struct attempt *a)
 {
-	struct run_options	*c = &a->choices;
-	bool			 needs_operator;
-	int			 rc;
+	struct run_options *c = &a->choices;
+	int rc;
 
 	/* These only permit purchases, and a limit would stay behind. */
 	if (c->only_replays)
 		c->limit = c->rebuy_below = c->pass[0] = NULL;
 	else if (a->own != NULL && c->rebuy_below == NULL)
 		recall_decision(a);
-	needs_operator = c->rebuy_below != NULL || c->pass[0] != NULL ||
-	    c->retries_parked || c->estimate != NULL;
 	if (find_moved(a).at != NULL && c->new_address == NULL)
 		return refuse_address(a, find_moved(a));
 	if ((rc = tell_gateway(a)) != 0)
@@ -396,7 +395,11 @@ run_options_apply(struct attempt *a)
 	if (c->pass[0] != NULL &&
 	    jtext_type(report_member(a, "budget")) == JTEXT_STRING)
 		return refuse_pass(a);
-	return needs_operator ? tell_database(a) : 0;
+	/* The other choices need an operator. */
+	if (c->rebuy_below == NULL && c->pass[0] == NULL &&
+	    !c->retries_parked && c->estimate == NULL)
+		return 0;
+	return tell_database(a);
 }
 
 bool

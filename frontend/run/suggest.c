@@ -8,8 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/instance/start.h"
 #include "frontend/lib/advice/line.h"
 #include "frontend/lib/command/place.h"
@@ -24,14 +25,14 @@
 static bool
 is_in_path(const char *word)
 {
-	const char	*list = getenv("PATH");
-	char		*path = list == NULL ||
-			    line_matches("@(test|*/*)", word) ? NULL :
-			    place_search(list, word, X_OK);
-	const bool	 is_found = path != NULL && line_is_file(path);
+	const char *list = getenv("PATH");
 
-	mem_free(path);
-	return is_found;
+	if (list == NULL || line_matches("@(test|*/*)", word))
+		return false;
+
+	SCOPED_TEXT char *path = place_search(list, word, X_OK);
+
+	return path != NULL && line_is_file(path);
 }
 
 /* Without "--", the first word is either the run's name or the program. */
@@ -54,8 +55,8 @@ read_run(struct line *l, struct run_words *w)
 	for (struct arg *a = l->args; a < l->end; a++)
 		w->has_dashes |= a->role == ARG_DASHES;
 	for (struct arg *a = l->args; a < l->end; a++) {
-		if (w->program == NULL ? a->role == ARG_OPTION :
-		    opts_is(a, OURS)) {
+		if ((w->program == NULL && a->role == ARG_OPTION) ||
+		    (w->program != NULL && opts_is(a, OURS))) {
 			if (!line_is_valid(a))
 				return false;
 		} else if (a->role == ARG_OPERAND && (w->has_dashes ||
@@ -65,7 +66,7 @@ read_run(struct line *l, struct run_words *w)
 			w->name = a->word;
 		} else if (a->role != ARG_DASHES) {
 			a->role = ARG_LITERAL;
-			w->program = w->program != NULL ? w->program : a->word;
+			w->program = text_or(w->program, a->word);
 		}
 	}
 	return true;
@@ -103,8 +104,8 @@ static int
 complete_run(struct line *l)
 {
 	struct run_words w = { .name = NULL };
-	char		 name[STEM_MAX] = "NAME", variable[KEY_VARIABLE_MAX];
-	bool		 has_words;
+	char name[STEM_MAX] = "NAME", variable[KEY_VARIABLE_MAX];
+	bool has_words;
 
 	if (!read_run(l, &w))
 		return 0;
@@ -125,7 +126,7 @@ complete_run(struct line *l)
 	if (w.program != NULL)
 		propose_name(l, w.program, name);
 	line_print_opening(l, w.program == NULL);
-	line_print_word(w.name != NULL ? w.name : name);
+	line_print_word(text_or(w.name, name));
 	line_print_all(l, ARG_OPTION);
 	line_print_additions(l);
 	line_print_word("--");

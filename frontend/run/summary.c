@@ -4,9 +4,11 @@
  */
 #include <sys/wait.h>
 
+#include <stdcountof.h>
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/lib/advice/again.h"
@@ -27,19 +29,19 @@ cause_of(const struct attempt *a, const char *code)
 static void
 print_money(const struct attempt *a, const char *name, const char *word)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, sum;
-	char			 amount[TEXT_MAX], currency[TEXT_MAX];
-	char			 money[MONEY_MAX];
-	int			 n = 0;
+	struct jtext_iter it;
+	struct jtext key, sum;
+	char amount[TEXT_MAX], currency[TEXT_MAX];
+	char money[MONEY_MAX];
+	int n = 0;
 
 	jtext_iter_init(&it, report_member(a, name));
 	while (it.is_object && jtext_iter_next(&it, &key, &sum)) {
 		words_money(text_of(sum, "0", amount), text_of(key, "",
 		    currency), money, sizeof(money));
-		(void)fprintf(stderr, "%s%s", n++ > 0 ? " + " : "", money);
+		(void)fprintf(stderr, "%s%s", text_if(n++ > 0, " + "), money);
 	}
-	(void)fprintf(stderr, "%s %s", n == 0 ? "$0.00" : "", word);
+	(void)fprintf(stderr, "%s %s", text_if(n == 0, "$0.00"), word);
 }
 
 void
@@ -52,19 +54,20 @@ summary_print_again(const char *option, const char *value)
 char *
 summary_verb_command(const struct attempt *a)
 {
-	const char	*place = a->own == NULL ? a->cli->conf_path :
-			    a->own->has_state_option ? a->own->state : NULL;
-
-	if (a->own == NULL && place == NULL)
-		return NULL;
-	return again_command(a->own != NULL ? "--state" : "-c", place);
+	if (a->own != NULL && a->own->has_state_option)
+		return again_command("--state", a->own->state);
+	if (a->own != NULL)
+		return again_command(NULL, NULL);
+	if (a->cli->conf_path != NULL)
+		return again_command("-c", a->cli->conf_path);
+	return NULL;
 }
 
 static void
 explain_decision(const struct attempt *a)
 {
-	const bool	 has_failed = is_true(report_member(a, "is_error"));
-	char		 why[TEXT_MAX], task[24];
+	const bool has_failed = is_true(report_member(a, "is_error"));
+	char why[TEXT_MAX], task[24];
 
 	if (*text_of(report_member(a, "not_rebought"), "", why) == '\0')
 		return;
@@ -72,7 +75,7 @@ explain_decision(const struct attempt *a)
 	    "not_rebought_task"));
 	(void)fprintf(stderr, "%s%s did not buy task %s again%s: %s.\n",
 	    has_failed ? "payonce: " : "  ", a->choices.rebuy_option, task,
-	    has_failed ? ", which was billed for an error" : "", why);
+	    text_if(has_failed, ", which was billed for an error"), why);
 	if (is_true(report_member(a, "is_output_bound")))
 		(void)fputs("  " REBUY_EXPECTED " USD goes by what this run's "
 		    "calls have cost.\n", stderr);
@@ -99,20 +102,19 @@ has_cheap_parked(const struct attempt *a)
 static void
 advise_rebuy(void)
 {
-	char	*program = again_command(NULL, NULL);
+	SCOPED_TEXT char *program = again_command(NULL, NULL);
 
 	(void)fprintf(stderr, "  To always risk that for cheap calls:\n"
-	    "    %s rebuy yes\n", program != NULL ? program : "payonce");
-	mem_free(program);
+	    "    %s rebuy yes\n", program);
 }
 
 /* An error that has stopped a call is printed with that call's advice. */
 static void
 print_errors(const struct attempt *a)
 {
-	struct jtext_iter	 it;
-	struct jtext		 error;
-	char			 text[TEXT_MAX], *sentence;
+	struct jtext_iter it;
+	struct jtext error;
+	char text[TEXT_MAX];
 
 	jtext_iter_init(&it, report_member(a, "errors"));
 	while (jtext_iter_next(&it, NULL, &error)) {
@@ -120,20 +122,21 @@ print_errors(const struct attempt *a)
 		json_copy(jtext_child(error, "last_error"), text, sizeof(text));
 		if (report_find(a, "stops", "detail", text).at != NULL)
 			continue;
-		sentence = errors_sentence(error);
+
+		SCOPED_TEXT char *sentence = errors_sentence(error);
+
 		if (sentence != NULL)
 			term_wrap(a->cli, stderr, "payonce: ", "  ", sentence);
-		mem_free(sentence);
 	}
 }
 
 static void
 advise_stops(const struct attempt *a, bool may_repeat)
 {
-	char		*command = summary_verb_command(a);
-	struct stops	 s = { .cli = a->cli, .out = stderr, .noun = "call",
-			    .prefix = "payonce: ", .command = command,
-			    .steps = may_repeat ? STEP(REPEAT) : 0 };
+	SCOPED_TEXT char *command = summary_verb_command(a);
+	struct stops s = { .cli = a->cli, .out = stderr, .noun = "call",
+	    .prefix = "payonce: ", .command = command, .steps = may_repeat ?
+	    STEP(REPEAT) : 0 };
 
 	if (may_repeat && report_count(a, "refused") == 0 &&
 	    jtext_is_empty(report_member(a, "stops")))
@@ -155,7 +158,6 @@ advise_stops(const struct attempt *a, bool may_repeat)
 	if (a->own == NULL && s.has_parked)
 		(void)fputs("  At a service, --retry-parked needs an "
 		    "operator's rights.\n", stderr);
-	mem_free(command);
 }
 
 static void
@@ -176,13 +178,12 @@ static void
 advise_instance_limit(const struct attempt *a)
 {
 	struct limit_use use;
-	char		*command = summary_verb_command(a);
+	SCOPED_TEXT char *command = summary_verb_command(a);
 
 	if (limits_read(report_member(a, "limits/instance"), &use)) {
 		limits_explain(a->cli, &use, stderr);
 		limits_advise_instance(&use, stderr, command);
 	}
-	mem_free(command);
 }
 
 /* Returns whether the run needs another option in order to continue. */
@@ -273,12 +274,12 @@ print_sums(const struct attempt *a, bool may_lack_calls)
 	(void)fprintf(stderr, "; %lld bought, ", report_count(a, "bought"));
 	print_money(a, report_member(a, "settled").at != NULL ? "settled" :
 	    "spent", "spent");
-	for (size_t i = 0; i < sizeof(amounts) / sizeof(*amounts); i++)
+	for (size_t i = 0; i < countof(amounts); i++)
 		if (!jtext_is_empty(report_member(a, amounts[i][0]))) {
 			(void)fputs("; ", stderr);
 			print_money(a, amounts[i][0], amounts[i][1]);
 		}
-	for (size_t i = 0; i < sizeof(counts) / sizeof(*counts); i++)
+	for (size_t i = 0; i < countof(counts); i++)
 		print_count(report_count(a, counts[i][0]), counts[i][1]);
 	print_count(refusals_count(a), "refused");
 	print_count(report_count(a, "queued/calls"), "queued");
@@ -313,17 +314,15 @@ is_known_to_connect(const struct attempt *a)
 void
 summary_print(const struct attempt *a, int status)
 {
-	const bool		 has_failed = status != 0;
-	const bool		 has_started = !WIFEXITED(status) ||
-				    (WEXITSTATUS(status) != NOT_FOUND &&
-				    WEXITSTATUS(status) != CANNOT_EXECUTE);
-	const bool		 is_unreached = has_started &&
-				    !report_has_requests(a) &&
-				    !bypass_has_hosts(a);
-	const struct jtext	 passed = cause_of(a, "passed");
-	char			 path[TEXT_MAX];
-	struct refusal_needs	 needs = { false, false };
-	bool			 needs_option = false, may_lack_calls;
+	const bool has_failed = status != 0;
+	const bool has_started = !WIFEXITED(status) || (WEXITSTATUS(status) !=
+	    NOT_FOUND && WEXITSTATUS(status) != CANNOT_EXECUTE);
+	const bool is_unreached = has_started && !report_has_requests(a) &&
+	    !bypass_has_hosts(a);
+	const struct jtext passed = cause_of(a, "passed");
+	char path[TEXT_MAX];
+	struct refusal_needs needs = { false, false };
+	bool needs_option = false, may_lack_calls;
 
 	if (a->cli->is_json) {
 		(void)fprintf(stderr, "%s\n", buf_text(&a->report));
@@ -337,8 +336,8 @@ summary_print(const struct attempt *a, int status)
 		    "unprotected and uncounted: %s%s\n",
 		    count_of(jtext_child(passed, "calls")),
 		    text_of(jtext_child(passed, "path"), "", path),
-		    count_of(jtext_child(passed, "paths")) > 1 ? " and others" :
-		    "");
+		    text_if(count_of(jtext_child(passed, "paths")) > 1,
+		    " and others"));
 	notes_print_repeated(a);
 	notes_print_differences(a);
 	print_errors(a);

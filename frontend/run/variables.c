@@ -6,6 +6,7 @@
 
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/lib/advice/again.h"
@@ -80,38 +81,37 @@ needs_preload(const struct attempt *a, const struct sdk *s)
 static int
 hide_key(struct attempt *a, const struct sdk *s)
 {
-	struct ring_key	*held = keyring_find(s->vendor);
-	char		*placeholder = keyring_placeholder(a, s->vendor);
-	char		 digest[SHA256_TEXT];
-	int		 rc = placeholder != NULL ? 0 : -1;
+	struct ring_key *held = keyring_find(s->vendor);
+	SCOPED_TEXT char *placeholder = keyring_placeholder(a, s->vendor);
+	char digest[SHA256_TEXT];
 
-	for (const char *const *name = s->keys; rc == 0 && *name != NULL;
-	    name++) {
-		const char	*key = getenv(*name);
+	for (const char *const *name = s->keys; *name != NULL; name++) {
+		const char *key = getenv(*name);
 
 		if (key == NULL || key[0] == '\0')
 			continue;
-		if (sdks_is_named(*name))
+		if (sdks_is_named(*name)) {
 			a->exposed = *name;
-		else if (keyring_digest(key, digest) != 0)
-			rc = -1;
-		else if (strcmp(digest, held->digest) != 0)
-			rc = setenv(*name, KEY_WITHHELD, 1);
-		else {
-			held->has_placeholder = true;
-			rc = setenv(*name, placeholder, 1);
+			continue;
 		}
+		if (keyring_digest(key, digest) != 0)
+			return -1;
+
+		const bool is_held = strcmp(digest, held->digest) == 0;
+
+		held->has_placeholder |= is_held;
+		if (setenv(*name, is_held ? placeholder : KEY_WITHHELD, 1) != 0)
+			return -1;
 	}
-	mem_free(placeholder);
-	return rc;
+	return 0;
 }
 
 /* It names the variables, since one such as GOOGLE_API_KEY has other uses. */
 static void
 say_keys(const struct attempt *a, const bool *is_replaced)
 {
-	const struct rebuy	*usual = &a->choices.remembered;
-	const char		*comma = " with ";
+	const struct rebuy *usual = &a->choices.remembered;
+	const char *comma = " with ";
 
 	(void)fprintf(stderr, "payonce: run %s: real money", a->name);
 	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
@@ -120,7 +120,8 @@ say_keys(const struct attempt *a, const bool *is_replaced)
 			    sdk_variable(s->keys));
 			comma = ", ";
 		}
-	comma = comma[0] == ',' ? "; also with " : comma;
+	if (comma[0] == ',')
+		comma = "; also with ";
 	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
 		if (needs_preload(a, s)) {
 			(void)fprintf(stderr, "%s%s", comma,
@@ -176,40 +177,50 @@ warn_unprotected(struct attempt *a, const struct sdk *s, const char *name)
 	    "the gateway does not serve that vendor");
 }
 
+/* path is NULL unless that SDK gets a base URL.  0 or -1. */
+static int
+export_sdk(struct attempt *a, const struct sdk *s, const char *path)
+{
+	if (path != NULL) {
+		SCOPED_TEXT char *url = mem_printf("%s%s", a->url, path);
+
+		return sdk_redirect(s, url, a->key);
+	}
+	if (needs_preload(a, s) && a->owns_sandbox)
+		return sdk_redirect(s, NULL, a->key);
+	if (needs_preload(a, s))
+		return hide_key(a, s);
+
+	const char *kept = sdk_variable(s->keys);
+
+	if (a->own != NULL && kept != NULL &&
+	    !text_is_same(getenv(kept), a->key))
+		warn_unprotected(a, s, kept);
+	return 0;
+}
+
 int
 variables_export(struct attempt *a)
 {
-	const char	*kept;
-	char		 paths[SDKS][PATH_LEN] = { "" }, *url;
-	bool		 is_replaced[SDKS] = { false };
-	int		 rc = setenv("PAYONCE_RUN_URL", a->url, 1) |
-			    setenv("PAYONCE_KEY", a->key, 1);
+	const struct sdk *all = sdks_list();
+	char paths[SDKS][PATH_LEN] = {};
+	bool is_replaced[SDKS] = {};
+	int rc = setenv("PAYONCE_RUN_URL", a->url, 1) | setenv("PAYONCE_KEY",
+	    a->key, 1);
 
 	/* One SDK's choice may depend on another's variables, as they were. */
-	for (size_t i = 0; sdks_list()[i].vendor != NULL; i++)
-		is_replaced[i] = path_for(a, &sdks_list()[i], paths[i],
-		    PATH_LEN);
+	for (size_t i = 0; all[i].vendor != NULL; i++)
+		is_replaced[i] = path_for(a, &all[i], paths[i], PATH_LEN);
 	if (preload_export(a, is_replaced) != 0)
 		return EXIT_CODE_FAILED;
 	say_opening(a, is_replaced);
-	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
-		if (is_replaced[s - sdks_list()]) {
-			url = mem_printf("%s%s", a->url,
-			    paths[s - sdks_list()]);
-			rc |= url != NULL ? sdk_redirect(s, url, a->key) : -1;
-			mem_free(url);
-		} else if (needs_preload(a, s))
-			rc |= a->owns_sandbox ? sdk_redirect(s, NULL, a->key) :
-			    hide_key(a, s);
-		else if (a->own != NULL &&
-		    (kept = sdk_variable(s->keys)) != NULL &&
-		    !text_is_same(getenv(kept), a->key))
-			warn_unprotected(a, s, kept);
-	if (rc == 0 && a->own == NULL)
-		rc = withhold_keys(a);
-	if (rc != 0)
+	for (size_t i = 0; all[i].vendor != NULL; i++)
+		rc |= export_sdk(a, &all[i], is_replaced[i] ? paths[i] : NULL);
+	if (rc != 0 || (a->own == NULL && withhold_keys(a) != 0)) {
 		cli_fail(a->cli, NULL, "out of memory");
-	return rc == 0 ? 0 : EXIT_CODE_FAILED;
+		return EXIT_CODE_FAILED;
+	}
+	return 0;
 }
 
 void
@@ -266,19 +277,20 @@ find_chat_base(const struct conf *conf, const char *origin)
 static const struct sdk *
 find_meant_key(const struct conf *conf, const char *origin)
 {
-	const struct sdk	*last = NULL;
-	size_t			 count = 0;
-	bool			 is_keyed;
+	const struct sdk *last = NULL;
+	size_t count = 0;
+	bool is_keyed;
 
 	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
-		const struct ring_key		*k = keyring_find(s->vendor);
-		const struct conf_provider	*p;
+		const struct ring_key *k = keyring_find(s->vendor);
+		const struct conf_provider *p = NULL;
 
 		if (sdks_find_key(s->vendor) != s ||
 		    (!k->is_replaced && !k->has_placeholder))
 			continue;
 		/* Such as fal's storage, to which payonce sends no key. */
-		p = conf != NULL ? conf_find_provider(conf, s->vendor) : NULL;
+		if (conf != NULL)
+			p = conf_find_provider(conf, s->vendor);
 		if (p != NULL && k->has_placeholder &&
 		    provider_check_url(p->provider, origin, &is_keyed) == 0)
 			return s;
@@ -295,10 +307,10 @@ find_meant_key(const struct conf *conf, const char *origin)
 void
 variables_print_misplaced(const struct attempt *a, struct jtext cause)
 {
-	struct conf	*conf = models_load_conf(NULL);
-	char		 origin[TEXT_MAX], variable[TEXT_MAX];
-	const char	*base = find_chat_base(conf, text_of(jtext_child(cause,
-			    "path"), "", origin));
+	SCOPED(conf_free) struct conf *conf = models_load_conf(NULL);
+	char origin[TEXT_MAX], variable[TEXT_MAX];
+	const char *base = find_chat_base(conf,
+	    text_of(jtext_child(cause, "path"), "", origin));
 	const struct sdk *meant = find_meant_key(conf, origin);
 
 	(void)fputs("  payonce's key is valid only at the base URL of the key "
@@ -318,5 +330,4 @@ variables_print_misplaced(const struct attempt *a, struct jtext cause)
 		if (meant != NULL)
 			keep_advice_print_key(a, meant);
 	}
-	conf_free(&conf);
 }

@@ -31,10 +31,10 @@ trial_end(const struct attempt *a)
 	if (a->own == NULL)
 		return " until the model has a bill. An estimate for the kind "
 		    "lets more run at once.";
-	return is_true(report_member(a, "waiting/is_never_billed")) ?
-	    ". This vendor states no bill; if you know the most that a call "
-	    "costs, --estimate USD lets more run at once." :
-	    " until the model has a bill.";
+	if (is_true(report_member(a, "waiting/is_never_billed")))
+		return ". This vendor states no bill; if you know the most "
+		    "that a call costs, --estimate USD lets more run at once.";
+	return " until the model has a bill.";
 }
 
 static bool
