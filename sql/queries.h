@@ -1,114 +1,10 @@
 /*
  * queries.h - the queries of sql/queries/, compiled in by tools/sql2c, and the
- * fragments that they share with queries in C.
+ * fragments that they share with queries in C.  A rule that queries share is a
+ * function or a view in sql/functions/ instead.
  */
 #ifndef PAYONCE_QUERIES_H
 #define PAYONCE_QUERIES_H
-
-/*
- * A condition on payonce.host.  Each payonced renews seen_at three times in a
- * lease, and sets left_at when it ends.  Who is silent for a lease, and some
- * seconds for a slow database, has lost its tasks to the others.
- */
-#define HOST_IS_ALIVE	"(pid <> 0 AND left_at IS NULL AND seen_at > "	\
-			"now() - (lease_s + 10) * interval '1 second')"
-
-/* For a row a of payonce.awaited: that host is running in the new history. */
-#define HOST_IS_APPLYING						\
-	"(a.seen_at > a.noted_at AND a.owner IN (SELECT owner FROM "	\
-	"payonce.host WHERE " HOST_IS_ALIVE "))"
-
-/*
- * The slots in use: kind, owner, tasks.  A task has one only under a lease that
- * its host renews, so not in a vendor batch, and not while it is stopped.
- */
-#define SLOTS_USED_SQL							\
-	"SELECT st.kind, payonce.host_of(sl.owner) AS owner, count(*) "	\
-	"AS tasks FROM payonce.generation_task st JOIN "		\
-	"payonce.host_lease sl ON sl.owner = st.lease_owner WHERE "	\
-	"st.status IN ('RUNNING', 'SUBMITTED') AND least("		\
-	"st.lease_expires_at, sl.expires_at) > now() GROUP BY 1, 2"
-
-/* What a supervisor has recently found to limit kind k; see bottleneck.h. */
-#define KIND_BOTTLENECK							\
-	"CASE WHEN k.bottleneck_at > now() - interval '15 s' THEN "	\
-	"k.bottleneck END"
-
-/* The recorded command of a batch that still has task t, or its run's name. */
-#define COMMAND_COLUMNS							\
-	"(SELECT hj.command FROM payonce.job hj WHERE hj.id = "		\
-	"coalesce((SELECT ht.job_id FROM payonce.job_task ht WHERE "	\
-	"ht.task_id = t.id), (SELECT hb.job_id FROM "			\
-	"payonce.vendor_batch hb WHERE hb.carrier = t.id))) AS "	\
-	"batch_command, (SELECT hr.name FROM payonce.run hr WHERE "	\
-	"hr.job_id = t.job_id) AS run_name"
-
-/* A person has entered the request id of task t, and no poll has succeeded. */
-#define ID_IS_UNCONFIRMED						\
-	"(t.status = 'SUBMITTED' OR t.status = 'OUTCOME_UNKNOWN') AND "	\
-	"t.is_id_unconfirmed AND t.result IS NULL"
-
-/*
- * For tasks_lost_again(): how many attempts of the task t may have cost
- * something, and their sum if all have a price in one currency.
- */
-#define LOST_AGAIN							\
-	"LATERAL (SELECT count(*) AS paid_attempts, min(lc.currency) "	\
-	"AS attempts_currency, CASE WHEN every(lc.spent + lc.at_risk "	\
-	"IS NOT NULL) AND count(DISTINCT lc.currency) <= 1 THEN "	\
-	"sum(lc.spent + lc.at_risk) END AS attempts_cost FROM "		\
-	"payonce.attempt_cost lc WHERE lc.task_id = t.id AND "		\
-	"lc.spent + lc.at_risk IS DISTINCT FROM 0) again"
-
-/* When the provider said what is shown about task t, in words; or NULL. */
-#define REPLY_TIME							\
-	"coalesce((SELECT 'last asked ' || to_char(rr.updated_at AT "	\
-	"TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') FROM "		\
-	"payonce.recheck rr WHERE rr.task_id = t.id AND rr.token = "	\
-	"t.lease_token AND rr.finding IS NOT NULL AND t.parked_at IS "	\
-	"NOT NULL), 'as of ' || to_char(t.parked_at AT TIME ZONE "	\
-	"'UTC', 'YYYY-MM-DD HH24:MI:SS'), CASE WHEN t.last_error IS "	\
-	"NOT NULL THEN 'since ' || to_char(t.last_error_at AT TIME "	\
-	"ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') END) || ' UTC'"
-
-/*
- * Columns that advice.c needs of a task t.  has_command: it is of a batch or
- * run.  may_arrive: a receipt or a callback may still bring its response.
- */
-#define ADVICE_COLUMNS							\
-	"EXISTS (SELECT FROM payonce.job hj WHERE hj.dedupe_key ~ "	\
-	"'^(batch|payonce-run) ' AND hj.id = coalesce(t.job_id, "	\
-	"(SELECT hb.job_id FROM payonce.vendor_batch hb WHERE "		\
-	"hb.carrier = t.id))) AS has_command, "				\
-	"payonce.silent_sender(t.id, t.attempt) IS NOT NULL OR EXISTS "	\
-	"(SELECT FROM payonce.callback hc WHERE hc.task_id = t.id AND "	\
-	"hc.attempt = t.attempt) AS may_arrive, "			\
-	"payonce.allows_lookup(t), "					\
-	"to_json(payonce.candidates(t.id)) AS candidates"
-
-/* An SQL sort key: what needs attention first, what has succeeded last. */
-#define STATUS_RANK(status)						\
-	"array_position('{FAILED,OUTCOME_UNKNOWN,CANCELED,RUNNING,"	\
-	"SUBMITTED,PENDING,WAITING,SUCCEEDED}', " status "::text)"
-
-/* SQL for the status under which a row of job_task is counted and listed. */
-#define COUNTED_STATUS							\
-	"CASE status WHEN 'CANCELED' THEN effective_status ELSE status END"
-
-/* SQL for a detail of the task t, or for the last line of a program's. */
-#define SUMMARY_OF(detail)						\
-	"CASE WHEN t.provider IS NOT NULL THEN " detail " ELSE reverse("\
-	"substring(reverse(" detail ") FROM '[^[:space:]][^\r\n]*')) END"
-
-/* SQL for the prompt of an input, in the usual places of the providers. */
-#define PROMPT_OF(input)						\
-	"(SELECT s #>> '{}' FROM unnest('{$.prompt, $.text, $.input, "	\
-	"$.promptText, $.positivePrompt, $.messages[last].content, "	\
-	"$.input[last].content, $.messages[last].**.text, "		\
-	"$.messages[last].content.content, $.input[last].**.text, "	\
-	"$.input[last].output, $.input[0], $.contents[last].**.text, "	\
-	"$.**.prompt, $.**.text}'::jsonpath[]) p, jsonb_path_query("	\
-	input ", p) s WHERE jsonb_typeof(s) = 'string' LIMIT 1)"
 
 /* SQL for a text without its middle.  Long prompts often differ at the end. */
 #define SHORTENED(text)							\
@@ -116,21 +12,11 @@
 	"|| right(ws, 77) ELSE ws END FROM (SELECT " text " OFFSET 0) "	\
 	"w(ws))"
 
-/* The same for an input.  A large one would take long to search. */
+/* The same for an input's prompt.  A large input takes long to search. */
 #define SHORT_PROMPT_OF(input)						\
 	SHORTENED("coalesce(" input "->>'prompt', CASE WHEN "		\
-	"pg_column_size(" input ") < 100000 THEN " PROMPT_OF(input)	\
-	" END, " input "::text)")
-
-/* Page $2 of job $1, with one row more; $3 is a status, "unusable" or NULL. */
-#define JOB_PAGE_SQL							\
-	"SELECT *, CASE WHEN fault IS NOT NULL THEN 2 ELSE "		\
-	STATUS_RANK(COUNTED_STATUS) " END AS rank FROM "		\
-	"payonce.job_task "						\
-	"WHERE job_id = $1 AND ($3::text IS NULL OR $3 = CASE WHEN "	\
-	"fault IS NULL THEN " COUNTED_STATUS "::text ELSE 'unusable' "	\
-	"END) ORDER BY "						\
-	"rank, line, task_id LIMIT 61 OFFSET 60 * ($2::bigint - 1)"
+	"pg_column_size(" input ") < 100000 THEN (SELECT * FROM "	\
+	"payonce.prompt_of(" input ")) END, " input "::text)")
 
 #define TABLE_BYTES	"SELECT sum(pg_total_relation_size(oid)) FROM "	\
 			"pg_class WHERE relkind = 'r' AND "		\
@@ -146,28 +32,6 @@
 	"AND ($5::text IS NULL OR provider = $5) "			\
 	"AND ($6::text IS NULL OR model = $6) "				\
 	"AND ($7::text IS NULL OR customer = $7) "
-
-/*
- * Conditions on payonce.budget_status.  A budget is spent although a little is
- * left, as long as a task that did not fit waits for it.
- */
-#define BUDGET_IS_SPENT							\
-	"(hard IS NOT NULL AND (\"left\" <= 0 OR (alert = '100 %' AND "	\
-	"((name, coalesce(customer, '')) IN (SELECT bw.wait_budget, "	\
-	"unnest(ARRAY['', bw.customer]) FROM " DEFERRED_SAMPLE " bw "	\
-	"WHERE bw.reason = 'budget') OR (SELECT count(*) = 100 FROM "	\
-	DEFERRED_SAMPLE " bs))) IS TRUE))"
-/* If more tasks than these are deferred, the budget's alert alone decides. */
-#define DEFERRED_SAMPLE							\
-	"(SELECT wait_budget, customer, reason FROM "			\
-	"payonce.generation_task WHERE coalesce(reason, '') = ANY "	\
-	"('{budget,reserved}') AND finished_at IS NULL LIMIT 100)"
-#define BUDGET_IS_NEAR	"(spent + reserved >= least(0.8 * hard, soft))"
-
-/* A parameter with a time, or with an age such as 2h or 30min. */
-#define TIME_OF(param)							\
-	"CASE WHEN " param "::text ~ '^[0-9]+ ?[a-z]+$' THEN now() - "	\
-	param "::interval ELSE " param "::timestamptz END"
 
 /* Over payonce.spend_part: NULL, not 0, if all that was bought is unpriced. */
 #define SPEND_SUM(when)							\
@@ -233,6 +97,9 @@ extern const char	sql_entered_total[];
 extern const char	sql_fetch_files[];
 extern const char	sql_find_similar[];
 extern const char	sql_findings[];
+extern const char	sql_hold_all[];
+extern const char	sql_hold_known[];
+extern const char	sql_hold_named[];
 extern const char	sql_home_decisions[];
 extern const char	sql_home_figures[];
 extern const char	sql_home_risk[];
@@ -258,6 +125,7 @@ extern const char	sql_parked_plan[];
 extern const char	sql_parked_stake[];
 extern const char	sql_pending_task[];
 extern const char	sql_quote_sums[];
+extern const char	sql_release_named[];
 extern const char	sql_requeue_quote[];
 extern const char	sql_run_calls[];
 extern const char	sql_run_list[];

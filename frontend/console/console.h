@@ -187,7 +187,7 @@ void	 bulk_buttons(struct page *, const char *retry, const char *cancel);
 void	 bulk_selection_end(struct page *);
 
 /*
- * answers.c: shows JOB_PAGE_SQL's rows and returns them, or NULL if the job is
+ * answers.c: shows job_page()'s rows and returns them, or NULL if the job is
  * no text batch.
  */
 PGresult	*answers_table(struct page *, const char *const *params,

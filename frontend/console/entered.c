@@ -5,14 +5,14 @@
  * the others, such as those whose polls fail or have not begun.
  */
 #include "frontend/console/console.h"
-#include "sql/queries.h"
 
 static const char	entered_sql[] =
     "SELECT id, attempt, kind, provider, remote_request_id, decided_by, "
     "coalesce(last_error, CASE WHEN parked_at IS NOT NULL THEN "
-    "coalesce(detail, reason) END) AS reply, " REPLY_TIME " AS replied FROM "
-    "payonce.generation_task t WHERE " ID_IS_UNCONFIRMED " AND ($1::bigint IS "
-    "NULL OR id = $1) ORDER BY id LIMIT 200";
+    "coalesce(detail, reason) END) AS reply, replied "
+    "FROM payonce.generation_task t, payonce.reply_time(t) "
+    "WHERE payonce.has_unconfirmed_id(t) AND ($1::bigint IS NULL OR id = $1) "
+    "ORDER BY id LIMIT 200";
 
 static void
 put_task(struct page *p, const PGresult *res, int row)

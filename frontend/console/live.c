@@ -20,9 +20,9 @@ static const char	tasks_sql[] =
     "ORDER BY t.kind, t.id LIMIT 100";
 
 static const char	hosts_sql[] =
-    "SELECT owner, version, left_at, " HOST_STATE " AS state, extract("
+    "SELECT owner, version, left_at, payonce.host_state(h) AS state, extract("
     "epoch FROM now() - coalesce(left_at, seen_at))::bigint AS seen_s FROM "
-    "payonce.host "
+    "payonce.host h "
     "WHERE seen_at > now() - interval '1 day' AND pid <> 0 ORDER BY owner";
 
 static void

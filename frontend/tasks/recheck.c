@@ -25,7 +25,7 @@ enum { POLL_MS = 100, IDS_MAX = 64 << 20, CAUSES_SHOWN = 10 };
 /* A task that its recheck has moved on is still being saved. */
 static const char	open_sql[] =
     "SELECT count(*) AS n, coalesce((SELECT 'waiting for a running host' WHERE "
-    "NOT EXISTS (SELECT FROM payonce.host WHERE " HOST_IS_ALIVE ")), "
+    "NOT EXISTS (SELECT FROM payonce.alive_hosts())), "
     "min(last_error) FILTER (WHERE last_error !~ '^(submit|create):')) AS "
     "error FROM payonce.generation_task WHERE id = ANY ($1::bigint[]) AND "
     "payonce.is_rechecking(id)";

@@ -6,7 +6,7 @@ SELECT name, kind, provider, customer, job_id, currency, per, hard, soft,
     (PARTITION BY name ORDER BY spent + reserved DESC, customer) AS rank,
     CASE WHEN strpos(name, ':' || customer) > 0 THEN name
     ELSE concat_ws(': ', name, customer) END AS who,
-    @BUDGET_IS_SPENT@ AS is_spent, @BUDGET_IS_NEAR@ AS is_near, CASE
+    l.is_spent, l.is_near, CASE
     WHEN isfinite(turns_at) THEN extract(epoch FROM turns_at - now())::bigint
     END AS turns_s,
     extract(epoch FROM now() - alerted_at)::bigint AS alerted_s,
@@ -14,6 +14,7 @@ SELECT name, kind, provider, customer, job_id, currency, per, hard, soft,
     AS full,
     (1000 * least(1, reserved / nullif(coalesce(hard, soft), 0)))::bigint
     AS light
-FROM payonce.budget_status s, payonce.budget_amounts(s) a(settled, in_flight, at_risk)
+FROM payonce.budget_status s, payonce.budget_amounts(s) a(settled, in_flight, at_risk),
+    payonce.budget_level(s) l
 WHERE $1::text IS NULL OR customer = $1
 ORDER BY name, rank, customer

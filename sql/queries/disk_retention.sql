@@ -12,5 +12,4 @@ SELECT (SELECT string_agg(a.what || ' for ' || CASE WHEN a.s % 86400 = 0
        (SELECT count(*) FROM payonce.purge_object WHERE is_due AND other_stores <> '{}') AS elsewhere
   FROM (SELECT least(nullif($1::int, 0), min(retain_content_s)) AS content,
                least(nullif($2::int, 0), min(retain_tasks_s)) AS tasks
-          FROM payonce.host
-         WHERE @HOST_IS_ALIVE@) r
+          FROM payonce.alive_hosts()) r

@@ -4,7 +4,7 @@ SELECT format('%s buys kind %s with %s, but %s has connected or reloaded last, s
         concat_ws(' ', k.provider, k.model)) AS text,
     'write the same into the payonce.conf of each host, and run `payonce reload` on '
         || h.owner AS next
-FROM (SELECT owner FROM payonce.host WHERE @HOST_IS_ALIVE@) h
+FROM payonce.alive_hosts() h
 JOIN payonce.host_conf c USING (owner)
 CROSS JOIN jsonb_each(c.models) m(kind, own)
 JOIN payonce.kind k USING (kind)

@@ -1,8 +1,9 @@
 -- The tasks of job $1, counted by state.
 SELECT count(*) AS total, count(fault) AS unusable,
-       count(*) FILTER (WHERE @COUNTED_STATUS@ = 'SUCCEEDED' AND fault IS NULL) AS done,
+       count(*) FILTER (WHERE payonce.counted_status(status, effective_status) = 'SUCCEEDED'
+	   AND fault IS NULL) AS done,
        count(*) FILTER (WHERE status = 'FAILED') AS failed,
-       count(*) FILTER (WHERE @COUNTED_STATUS@ = 'CANCELED') AS canceled,
+       count(*) FILTER (WHERE payonce.counted_status(status, effective_status) = 'CANCELED') AS canceled,
        count(*) FILTER (WHERE status = 'OUTCOME_UNKNOWN'
 	   AND NOT payonce.awaits_resend(task_id)
 	   AND NOT payonce.is_rechecking(task_id)) AS parked,

@@ -15,7 +15,8 @@ SELECT j.id,
 	SELECT count(*) AS total,
 	       nullif(payonce.combined_status(array_agg(DISTINCT effective_status)),
 		   CASE WHEN count(fault) > 0 THEN 'SUCCEEDED' END) AS status,
-	       count(*) FILTER (WHERE @COUNTED_STATUS@ = 'SUCCEEDED' AND fault IS NULL) AS done,
+	       count(*) FILTER (WHERE payonce.counted_status(status, effective_status) = 'SUCCEEDED'
+		   AND fault IS NULL) AS done,
 	       concat_ws(', ', nullif(count(*) FILTER (WHERE status = 'FAILED'), 0) || ' failed',
 		   nullif(count(fault), 0) || ' unusable') AS failed
 	  FROM payonce.job_task

@@ -6,7 +6,8 @@ WITH t AS (
 	 ORDER BY 1 DESC LIMIT 2000)
 SELECT count(*) AS recent,
        (1000 * extract(epoch FROM now() - min(finished_at)))::bigint AS recent_ms,
-       (SELECT coalesce(@KIND_BOTTLENECK@, CASE WHEN k.per_minute IS NULL THEN 1 ELSE 2 END)
+       (SELECT coalesce(payonce.recent_bottleneck(k),
+		   CASE WHEN k.per_minute IS NULL THEN 1 ELSE 2 END)
 	  FROM payonce.kind k
 	 WHERE k.kind = (SELECT kind FROM payonce.generation_task
 			  WHERE job_id = $1 AND status = 'PENDING' AND due LIMIT 1)) AS bottleneck

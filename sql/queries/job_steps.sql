@@ -10,7 +10,7 @@ SELECT t.step, t.id, t.kind, t.provider, t.model, t.status::text AS status,
      FROM payonce.task_dep d
      JOIN payonce.generation_task f ON f.id = d.child
      WHERE d.parent = t.id AND f.fallback_for = t.step) AS fallback,
-    coalesce(@SUMMARY_OF(t.detail)@, t.reason) AS why,
+    coalesce(payonce.detail_summary(t.provider, t.detail), t.reason) AS why,
     (SELECT string_agg(coalesce(p.step, '#' || p.id), ', ' ORDER BY d.ord)
      FROM payonce.task_dep d
      JOIN payonce.generation_task p ON p.id = d.parent
@@ -28,5 +28,5 @@ LEFT JOIN payonce.job j ON j.id = t.job_id
 LEFT JOIN payonce.job_task c ON c.task_id = t.id
 LEFT JOIN payonce.compared_task e ON e.task_id = t.id AND e.job_id = t.job_id
 WHERE t.job_id = $1::bigint
-ORDER BY CASE WHEN $2::int > 0 THEN @STATUS_RANK(c.status)@ END, t.id
+ORDER BY CASE WHEN $2::int > 0 THEN payonce.status_rank(c.status) END, t.id
 LIMIT $2

@@ -1,4 +1,4 @@
--- A page of a job (see JOB_PAGE_SQL), with the first file of each task.  The first step of a
+-- A page of a job, with the first file of each task.  The first step of a
 -- pair is always stored as optional, so its fallback f says whether the user has made it so.
 SELECT t.id, t.attempt, j.name, t.status, t.reason, t.cost_actual, t.cost_estimated,
        t.currency, @SHORTENED(coalesce(w.why, t.reason))@ AS why,
@@ -12,12 +12,12 @@ SELECT t.id, t.attempt, j.name, t.status, t.reason, t.cost_actual, t.cost_estima
 		ELSE 'has the fallback ' || f.step END,
 	   'fallback for ' || t.fallback_for) AS role,
        t.finished_at IS NULL OR payonce.can_retry(t.id) AS is_selectable
-  FROM (@JOB_PAGE_SQL@) j
+  FROM payonce.job_page($1, $2, $3) j
   JOIN payonce.generation_task t ON t.id = j.task_id
   LEFT JOIN LATERAL (
 	SELECT f.step, f.is_optional, f.submit_started_at
 	  FROM payonce.job o JOIN payonce.generation_task f ON f.id = ANY (o.tasks)
 	 WHERE t.is_optional AND o.id = t.job_id AND f.fallback_for = t.step LIMIT 1) f ON true
-  LEFT JOIN LATERAL @PROMPT_OF(t.input)@ o(prompt) ON true,
-       LATERAL (SELECT @SUMMARY_OF(t.detail)@) w(why)
+  LEFT JOIN payonce.prompt_of(t.input) o(prompt) ON true,
+       LATERAL (SELECT payonce.detail_summary(t.provider, t.detail)) w(why)
  ORDER BY j.rank, j.line, j.task_id

@@ -22,8 +22,7 @@ SELECT *, bool_or(rank = 0) OVER () AS is_held,
 	UNION ALL
 	SELECT 2, n, 'a host', 'kind ' || kind || ' has no running host'
 	  FROM k
-	 WHERE NOT EXISTS (SELECT FROM payonce.host
-		WHERE @HOST_IS_ALIVE@ AND kinds ? k.kind)
+	 WHERE NOT EXISTS (SELECT FROM payonce.alive_hosts() WHERE kinds ? k.kind)
 	UNION ALL
 	SELECT 3, count(*), 'the failover barrier',
 	       'the database has failed over, and hosts are applying their '

@@ -23,7 +23,7 @@ FROM (
     FROM (
         SELECT t.id, t.attempt, t.kind, t.provider, t.model, t.reason, t.detail,
             m.marked_at, payonce.allows_lookup(t), t.send_until,
-            @REPLY_TIME@ AS replied,
+            r.replied,
             to_char(m.marked_at AT TIME ZONE 'UTC', 'HH24:MI:SS')
             AS sent, t.remote_request_id AS request_id, t.poll_url, t.last_error,
             c.cause, b.open_rows AS batch_rows, b.amount AS batch_amount,
@@ -43,7 +43,7 @@ FROM (
             SELECT * FROM payonce.vendor_batch_status v
             WHERE v.carrier = t.id OFFSET 0) b ON true,
             payonce.task_cause(t) c(cause), payonce.sent_at(t) m(marked_at),
-            @LOST_AGAIN@,
+            payonce.paid_attempts(t.id) again, payonce.reply_time(t) r,
             LATERAL (
                 SELECT concat(c.cause, t.result IS NULL,
                     t.remote_request_id IS NULL) AS form) f

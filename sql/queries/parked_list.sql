@@ -11,7 +11,7 @@ FROM (
         payonce.carrier_of(t) AS carrier, b.open_rows AS batch_rows,
         b.amount AS batch_amount,
         NULL AS text_only, t.last_error, again.*,
-        @ADVICE_COLUMNS@, @COMMAND_COLUMNS@,
+        advice.*,
         extract(epoch FROM t.send_until - now())::bigint AS send_s,
         count(*) OVER w AS n, min(p.id) OVER w AS first_id,
         min(f.form) OVER w AS low, max(f.form) OVER w AS high
@@ -20,7 +20,7 @@ FROM (
     LEFT JOIN LATERAL (
         SELECT * FROM payonce.vendor_batch_status v
         WHERE v.carrier = t.id OFFSET 0) b ON true,
-        @LOST_AGAIN@,
+        payonce.paid_attempts(t.id) again, payonce.advice_facts(t) advice,
         LATERAL (
             SELECT concat(p.cause, p.unwanted, b.carrier,
                 t.result IS NULL, p.request_id IS NULL, t.poll_url IS NULL,
@@ -28,7 +28,7 @@ FROM (
     WHERE ($1::text IS NULL OR p.kind = $1)
         AND ($2::text IS NULL OR p.provider = $2)
         AND ($3::text IS NULL OR p.reason = $3)
-        AND ($4::text IS NULL OR p.parked_at >= @TIME_OF($4)@)
+        AND ($4::text IS NULL OR p.parked_at >= payonce.time_of($4))
         AND ($5::bigint IS NULL OR t.job_id = $5)
     WINDOW w AS (PARTITION BY p.kind, p.provider, p.reason)) s
 ORDER BY CASE WHEN n > 2 AND low = high THEN first_id ELSE id END, id

@@ -6,7 +6,7 @@ SELECT currency, count(*) AS tasks,
     count(*) FILTER (WHERE send_until > now()) AS sending,
     to_char(max(max(send_until)) OVER () AT TIME ZONE 'UTC', 'HH24:MI:SS') AS until
 FROM payonce.generation_task t
-WHERE (status = 'OUTCOME_UNKNOWN' OR $2 AND @ID_IS_UNCONFIRMED@)
+WHERE (status = 'OUTCOME_UNKNOWN' OR $2 AND payonce.has_unconfirmed_id(t))
     AND (id = ANY ($1::bigint[]) AND NOT EXISTS (
             SELECT FROM payonce.vendor_batch_status b
             WHERE b.carrier = t.id AND b.open_rows > 0 AND t.parked_at IS NOT NULL)

@@ -10,8 +10,7 @@ SELECT t.id, t.kind, t.due, t.files_host,
         WHERE f.kind = t.kind AND f.owner = t.files_host) END AS files_advice,
     payonce.missing_provider_advice(t.id) AS provider_advice,
     EXISTS (
-        SELECT FROM payonce.host
-        WHERE @HOST_IS_ALIVE@ AND kinds ? t.kind) AS is_served,
+        SELECT FROM payonce.alive_hosts() WHERE kinds ? t.kind) AS is_served,
     (SELECT max(p.left_s) FROM payonce.pause_status p WHERE p.kind = t.kind) AS pause_s,
     EXISTS (
         SELECT FROM payonce.barrier b

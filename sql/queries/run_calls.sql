@@ -32,7 +32,7 @@ SELECT t.id, t.status, t.reason, t.model, t.cost_actual, t.cost_estimated,
        -- The beginning of a long prompt is the same in every call.
        (SELECT CASE WHEN length(s) > 200 THEN left(s, 50) || ' … ' || right(s, 150)
 		    ELSE s END
-	  FROM @PROMPT_OF(t.input)@ o(s)) AS prompt,
+	  FROM payonce.prompt_of(t.input) o(s)) AS prompt,
        (SELECT max(id) FROM near HAVING count(*) = 3000) AS resume
   FROM (SELECT) one
   LEFT JOIN (page

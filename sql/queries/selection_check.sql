@@ -5,7 +5,7 @@ WITH s AS (
 	       coalesce(CASE $3 WHEN 'cancel' THEN payonce.continues_attempt(s.id, s.attempt, t.attempt)
 		       AND t.finished_at IS NULL
 		   ELSE t.attempt = s.attempt AND ($3 = 'retry' OR t.status = 'OUTCOME_UNKNOWN'
-		       OR $3 = 'found' AND @ID_IS_UNCONFIRMED@) END,
+		       OR $3 = 'found' AND payonce.has_unconfirmed_id(t)) END,
 		   false) AS is_open
 	  FROM unnest($1::bigint[], $2::int[]) s(id, attempt)
 	  LEFT JOIN payonce.generation_task t USING (id))

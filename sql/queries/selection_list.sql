@@ -23,7 +23,7 @@ SELECT t.id, t.kind, t.status, t.customer, payonce.unwanted(t),
 	     FROM payonce.generation_task a WHERE a.id = ANY ($1)) END AS attempts
   FROM listed l
   JOIN payonce.generation_task t USING (id)
-  CROSS JOIN @LOST_AGAIN@
+  CROSS JOIN payonce.paid_attempts(t.id) again
   LEFT JOIN payonce.batch_task r ON r.task_id = t.id
   LEFT JOIN LATERAL (
 	SELECT * FROM payonce.vendor_batch_status v WHERE v.carrier = t.id OFFSET 0) v ON true

@@ -21,7 +21,7 @@ SELECT t.*, payonce.left_s(t),
          LIMIT 20) s) AS shared_with, payonce.task_cause(t) AS cause,
     payonce.carrier_of(t) AS carrier, b.open_rows AS batch_rows,
     b.amount AS batch_amount, payonce.unwanted(t), NULL AS text_only, t.trace_id,
-    @ADVICE_COLUMNS@, @COMMAND_COLUMNS@, again.*,
+    advice.*, again.*,
     (SELECT p.silent_host FROM payonce.parked p WHERE p.id = t.id) AS silent_host,
     t.remote_request_id AS request_id, t.result IS NOT NULL AS has_result,
     extract(epoch FROM t.send_until - now())::bigint AS send_s,
@@ -56,5 +56,5 @@ FROM payonce.generation_task o,
 LEFT JOIN LATERAL (
     SELECT * FROM payonce.vendor_batch_status v
     WHERE v.carrier = t.id OFFSET 0) b ON true,
-    @LOST_AGAIN@
+    payonce.paid_attempts(t.id) again, payonce.advice_facts(t) advice
 WHERE o.id = $1::bigint

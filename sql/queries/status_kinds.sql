@@ -1,14 +1,12 @@
 -- Each kind with its open tasks, its hosts and its hold.
 WITH served AS (
     SELECT k.kind, count(*) AS hosts, sum(k.slots::int) AS slots
-    FROM payonce.host h, jsonb_each_text(h.kinds) k(kind, slots)
-    WHERE @HOST_IS_ALIVE@
+    FROM payonce.alive_hosts() h, jsonb_each_text(h.kinds) k(kind, slots)
     GROUP BY k.kind),
 leased AS (
     SELECT u.kind, sum(u.tasks)::bigint AS slots_used
-    FROM (@SLOTS_USED_SQL@) u
-    JOIN payonce.host h USING (owner)
-    WHERE @HOST_IS_ALIVE@
+    FROM payonce.slot_use u
+    JOIN payonce.alive_hosts() h USING (owner)
     GROUP BY u.kind)
 SELECT kind, coalesce(waiting, 0) AS waiting,
     coalesce(pending + scheduled, 0) AS pending,

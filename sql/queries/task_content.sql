@@ -1,5 +1,5 @@
 -- What task $1 asked and got, in full.  The prompt is that of the last message.
-SELECT @PROMPT_OF(t.input)@ AS prompt, a.text AS answer,
+SELECT (SELECT * FROM payonce.prompt_of(t.input)) AS prompt, a.text AS answer,
        (SELECT json_agg(json_build_object('name', name,
 		   'arguments', a.arguments->(i::int - 1)))
 	  FROM jsonb_array_elements_text(a.tools) WITH ORDINALITY c(name, i)) AS tool_calls,

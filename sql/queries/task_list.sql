@@ -19,7 +19,7 @@ SELECT id, job_id, kind, status::text AS status, reason, detail, provider,
     WHEN pg_column_size(input) < 100000 THEN (
         SELECT CASE WHEN length(s) > 100
             THEN left(s, 30) || ' … ' || right(s, 67) ELSE s END
-        FROM @PROMPT_OF(input)@ o(s))
+        FROM payonce.prompt_of(input) o(s))
     END AS prompt,
     to_char(created_at, 'YYYY-MM-DD HH24:MI:SS') AS created_text, again.*,
     CASE reason WHEN 'resolved' THEN decided_by END AS decided_by
@@ -27,12 +27,13 @@ FROM (
     SELECT * FROM (
         SELECT * FROM payonce.find_tasks(
             btrim($1::text), $2::text, $3::payonce.task_status, $4::text, $5::bigint,
-            @TIME_OF($6)@, @TIME_OF($7)@, $8::bigint,
+            payonce.time_of($6), payonce.time_of($7), $8::bigint,
             coalesce($12::bigint, $9::bigint + 1), $10::boolean)
         WHERE NOT $14::boolean
         UNION ALL
         SELECT * FROM payonce.find_any_case(
-            $1, $2, $3, $4, $5, @TIME_OF($6)@, @TIME_OF($7)@, $8, coalesce($12, $9 + 1), $10)
+            $1, $2, $3, $4, $5, payonce.time_of($6), payonce.time_of($7), $8,
+            coalesce($12, $9 + 1), $10)
         WHERE $14) t
     WHERE ($11::text IS NULL OR payonce.mentions(t, $11) OR EXISTS (
         SELECT FROM payonce.batch_task b
@@ -43,5 +44,5 @@ FROM (
             UNION ALL
             SELECT b.name FROM payonce.batch_task b WHERE b.task_id = t.id) n(name)
         WHERE n.name = btrim($13) OR $14 AND lower(n.name) = lower(btrim($13))))
-    LIMIT $9::bigint + 1) t, @LOST_AGAIN@
+    LIMIT $9::bigint + 1) t, payonce.paid_attempts(t.id) again
 ORDER BY id DESC

@@ -4,8 +4,8 @@
 WITH page AS MATERIALIZED (
     SELECT *
     FROM payonce.find(
-        btrim($1::text), NULL, NULL, NULL, NULL, @TIME_OF($2)@,
-        @TIME_OF($3)@, $4::bigint, 200)),
+        btrim($1::text), NULL, NULL, NULL, NULL, payonce.time_of($2),
+        payonce.time_of($3), $4::bigint, 200)),
 job AS MATERIALIZED (
     SELECT j.id, j.created_at, substr(j.traceparent, 37, 16) AS parent,
         coalesce(substr(j.traceparent, 4, 32), o.digest) AS trace,
@@ -13,8 +13,8 @@ job AS MATERIALIZED (
         -- An earlier page has exported it.
         $4::bigint IS NOT NULL AND EXISTS (
             SELECT FROM payonce.find(
-                btrim($1::text), NULL, NULL, NULL, j.id, @TIME_OF($2)@,
-                @TIME_OF($3)@, NULL, 1) f
+                btrim($1::text), NULL, NULL, NULL, j.id, payonce.time_of($2),
+                payonce.time_of($3), NULL, 1) f
             WHERE f.id >= $4::bigint) AS is_exported
     FROM payonce.job j,
         md5(concat_ws(' ', 'job', j.id, extract(epoch FROM j.created_at))) o(digest)

@@ -3,8 +3,7 @@ SELECT CASE WHEN t.created_at < now() THEN t.id END AS dedupe_task, t.kind,
     k.provider, coalesce(t.model, k.model) AS model, e.cost, e.currency,
     e.based_on,
     (SELECT count(*)
-     FROM payonce.host
-     WHERE @HOST_IS_ALIVE@ AND kinds ? t.kind) AS hosts,
+     FROM payonce.alive_hosts() WHERE kinds ? t.kind) AS hosts,
     h.reason AS hold_reason, NULL AS text_only, t.status::text AS status,
     k.kind IS NOT NULL AS is_known
 FROM payonce.generation_task t

@@ -13,7 +13,7 @@ SELECT id, kind, step, status::text AS status, reason, detail, progress,
          FROM payonce.kind_hold h
          WHERE h.kind = t.kind), CASE
         WHEN NOT EXISTS
-        (SELECT FROM payonce.host WHERE @HOST_IS_ALIVE@ AND kinds ? t.kind)
+        (SELECT FROM payonce.alive_hosts() WHERE kinds ? t.kind)
         THEN concat_ws('; ', 'no running host serves its kind',
             payonce.sandbox_advice(t.kind)) END) END AS waits,
     (SELECT j.name FROM payonce.job_task j WHERE j.task_id = t.id),
@@ -26,9 +26,9 @@ WHERE CASE WHEN $1::bigint[] IS NOT NULL THEN id = ANY($1)
             SELECT task_id
             FROM payonce.job_task
             WHERE job_id = $2
-            ORDER BY @STATUS_RANK(status)@, task_id
+            ORDER BY payonce.status_rank(status), task_id
             LIMIT 1000))
     ELSE status IN ('WAITING', 'PENDING', 'RUNNING', 'SUBMITTED')
     OR finished_at > now() - interval '15 seconds' END
-ORDER BY CASE WHEN $3 THEN @STATUS_RANK(status)@ END, id
+ORDER BY CASE WHEN $3 THEN payonce.status_rank(status) END, id
 LIMIT 1000

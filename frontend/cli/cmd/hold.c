@@ -18,50 +18,6 @@ struct hold {
 	bool		 is_all;
 };
 
-/*
- * The kinds that the name $1 stands for.  If --state selects a guest, $2, they
- * are only its own.  A folder's name is not a kind itself.
- */
-#define NAMED_KINDS							\
-	" FROM unnest(payonce.kinds_named($1)) k WHERE CASE WHEN EXISTS (" \
-	"SELECT FROM payonce.kind WHERE payonce.guest_of(kind) = $2) THEN " \
-	"payonce.guest_of(k) = $2 ELSE k <> $1 OR k NOT IN (SELECT label " \
-	"FROM payonce.batch_folder EXCEPT SELECT provider FROM payonce.kind " \
-	"WHERE provider IS NOT NULL EXCEPT SELECT kind FROM payonce.kind) END"
-
-/*
- * The kinds that a host has ever served, that have open tasks, or that are in
- * the list $1.  So none is missing because its host is down or has not started.
- */
-#define KNOWN_KINDS							\
-	"(SELECT kind FROM payonce.kind "				\
-	"UNION SELECT kind FROM payonce.count_open() "			\
-	"UNION SELECT string_to_table($1, ' ')) known"
-
-/* Webhooks and alerts buy nothing, and report what a hold does not stop. */
-#define IS_WORK		"kind <> 'alert' AND kind NOT LIKE 'webhook-%'"
-
-/* A stopped guest gets its provider's hold when it starts. */
-static const char	hold_sql[] =
-    "SELECT payonce.hold(k, $3, $4)" NAMED_KINDS " AND (k = $1 OR EXISTS ("
-    "SELECT FROM payonce.host WHERE " HOST_IS_ALIVE " AND "
-    "payonce.guest_of(owner) = payonce.guest_of(k)))";
-
-static const char	hold_all_sql[] =
-    "SELECT string_agg(kind, ', ' ORDER BY kind) AS kinds "
-    "FROM " KNOWN_KINDS ", payonce.hold(kind, $2, $3) WHERE " IS_WORK;
-
-static const char	known_sql[] =
-    "SELECT bool_or(kind = ANY (payonce.kinds_named($2))) OR EXISTS ("
-    "SELECT FROM payonce.batch_folder WHERE label = $2) AS is_known, "
-    "string_agg(kind, ', ' ORDER BY kind) FILTER (WHERE " IS_WORK ") AS kinds "
-    "FROM " KNOWN_KINDS;
-
-static const char	release_sql[] =
-    "SELECT bool_or(payonce.release_kind(k, $3)) IS TRUE AS was_held"
-    NAMED_KINDS " AND k NOT IN (SELECT kind FROM payonce.kind_hold WHERE "
-    "by_host = 'payonce batch')";
-
 static const char	release_all_sql[] =
     "SELECT count(*) > 0 AS was_held, "
     "string_agg(kind, ', ' ORDER BY kind) AS kinds "
@@ -151,7 +107,7 @@ check_name(struct cli *cli, const struct hold *h)
 	if (is_private(cli) && cli->conf != NULL &&
 	    conf_find_provider(cli->conf, h->name) != NULL)
 		return EXIT_CODE_OK;
-	res = query_known(cli, known_sql, 2, params);
+	res = query_known(cli, sql_hold_known, 2, params);
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	if (!db_bool(res, 0, "is_known")) {
@@ -188,7 +144,7 @@ hold_named(struct cli *cli, const struct hold *h)
 
 	if (check_name(cli, h) != 0)
 		return EXIT_CODE_FAILED;
-	res = db_query(cli, hold_sql, 4, params);
+	res = db_query(cli, sql_hold_named, 4, params);
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	count = PQntuples(res);
@@ -209,7 +165,7 @@ static int
 hold_all(struct cli *cli, const struct hold *h)
 {
 	const char	*params[3] = { NULL, h->actor, h->note };
-	PGresult	*res = query_known(cli, hold_all_sql, 3, params);
+	PGresult	*res = query_known(cli, sql_hold_all, 3, params);
 	const char	*kinds = NULL;
 	int		 rc = EXIT_CODE_OK;
 
@@ -289,8 +245,8 @@ cmd_release(struct cli *cli, int argc, char **argv)
 	if (h.is_all)
 		res = db_query(cli, release_all_sql, 1, &h.actor);
 	else
-		res = db_query(cli, release_sql, 3, (const char *[]){ h.name,
-		    cli->batch, h.actor });
+		res = db_query(cli, sql_release_named, 3,
+		    (const char *[]){ h.name, cli->batch, h.actor });
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	if (cli->is_json)

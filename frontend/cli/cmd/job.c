@@ -28,7 +28,7 @@ static const char	events_sql[] =
     "e.at, to_char(extract(epoch FROM e.at - min(t.created_at) OVER ()), "
     "'FM999999990.0') AS after_s, NULL AS text_only, "
     "coalesce(t.step, '#' || t.id) AS who, "
-    SUMMARY_OF("e.detail") " AS summary "
+    "payonce.detail_summary(t.provider, e.detail) AS summary "
     "FROM payonce.task_event e JOIN payonce.generation_task t "
     "ON t.id = e.task_id WHERE t.job_id = $1::bigint ORDER BY e.at, e.id";
 

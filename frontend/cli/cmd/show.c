@@ -21,7 +21,8 @@ static const char	events_sql[] =
     "e.to_status::text AS to_status, e.reason, e.detail, e.actor, e.host, "
     "e.at, to_char(extract(epoch FROM e.at - t.created_at), "
     "'FM999999990.0') AS after_s, NULL AS text_only, "
-    SUMMARY_OF("e.detail") " AS summary FROM payonce.task_event e "
+    "payonce.detail_summary(t.provider, e.detail) AS summary "
+    "FROM payonce.task_event e "
     "JOIN payonce.generation_task t ON t.id = e.task_id "
     "WHERE e.task_id = $1::bigint ORDER BY e.id";
 

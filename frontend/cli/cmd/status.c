@@ -25,11 +25,11 @@ static const char	pauses_sql[] =
 
 static const char	hosts_sql[] =
     "SELECT owner, hostname, pid, version, kinds, started_at, seen_at, "
-    "left_at, " HOST_IS_ALIVE " AS is_alive, " HOST_STATE " AS state, "
+    "left_at, payonce.is_alive(h), payonce.host_state(h) AS state, "
     "extract(epoch FROM now() - coalesce(left_at, seen_at))::bigint "
-    "AS seen_s, extract(epoch FROM CASE WHEN " HOST_IS_ALIVE " THEN now() "
+    "AS seen_s, extract(epoch FROM CASE WHEN payonce.is_alive(h) THEN now() "
     "ELSE coalesce(left_at, seen_at) END - started_at)::bigint AS up_s "
-    "FROM payonce.host WHERE seen_at > now() - interval '1 day' "
+    "FROM payonce.host h WHERE seen_at > now() - interval '1 day' "
     "AND pid <> 0 ORDER BY owner";
 
 /* The hosts whose receipts old tasks wait for after a restore or failover. */
@@ -37,7 +37,7 @@ static const char	awaited_sql[] =
     "SELECT owner, hostname, seen_at, noted_at, why, max_task_id, "
     "extract(epoch FROM now() - seen_at)::bigint AS seen_s, "
     "extract(epoch FROM now() - noted_at)::bigint AS noted_s, "
-    HOST_IS_APPLYING " AS is_applying FROM payonce.awaited a ORDER BY owner";
+    "is_applying FROM payonce.awaited_status ORDER BY owner";
 
 static const char	files_sql[] =
     "SELECT owner, kind, tasks, advice FROM payonce.files_awaited "
@@ -56,9 +56,9 @@ static const char	budgets_sql[] =
     "min(coalesce(hard, soft)) AS cap, min(turns_at) AS turns_at, "
     "CASE WHEN isfinite(min(turns_at)) THEN "
     "extract(epoch FROM min(turns_at) - now())::bigint END AS turns_s "
-    "FROM (SELECT *, " BUDGET_IS_SPENT " AS is_spent "
-    "FROM payonce.budget_status) b WHERE is_spent OR " BUDGET_IS_NEAR
-    " GROUP BY name, currency, is_spent ORDER BY name, is_spent DESC";
+    "FROM payonce.budget_status b, payonce.budget_level(b) "
+    "WHERE is_spent OR is_near "
+    "GROUP BY name, currency, is_spent ORDER BY name, is_spent DESC";
 
 static const char	unserved_sql[] =
     "SELECT uncollected, collect_by, NULL AS text_only, advice "

@@ -41,8 +41,8 @@ static const char	cancel_job_sql[] = CANCEL_SQL(
 static bool
 kind_is_served(struct cli *cli, const char *kind)
 {
-	return db_count(cli, "SELECT 1 FROM payonce.host WHERE "
-	    HOST_IS_ALIVE " AND kinds ? $1", 1, &kind) != 0;
+	return db_count(cli, "SELECT 1 FROM payonce.alive_hosts() "
+	    "WHERE kinds ? $1", 1, &kind) != 0;
 }
 
 void

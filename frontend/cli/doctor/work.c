@@ -25,7 +25,7 @@ static const struct work_rule rules[] = {
 	    "SELECT owner || ' is alive, version ' || version || ', serves ' "
 	    "|| coalesce((SELECT string_agg(k, ', ' ORDER BY k) FROM "
 	    "jsonb_object_keys(kinds) k), 'nothing') AS text, NULL AS next "
-	    "FROM payonce.host WHERE " HOST_IS_ALIVE " ORDER BY owner", NULL },
+	    "FROM payonce.alive_hosts() ORDER BY owner", NULL },
 	{ "hosts", HEALTH_OK,
 	    "SELECT owner || ' was stopped ' || to_char(left_at, 'YYYY-MM-DD "
 	    "HH24:MI TZ') AS text, NULL AS next FROM payonce.host WHERE "
@@ -43,7 +43,7 @@ static const struct work_rule rules[] = {
 	    "SELECT 'the hosts run ' || string_agg(version, ', ' ORDER BY "
 	    "regexp_match(version, '([0-9]+)[.]([0-9]+)')::numeric[], version) "
 	    "AS text, 'upgrade the older ones' AS next FROM (SELECT DISTINCT "
-	    "version FROM payonce.host WHERE " HOST_IS_ALIVE ") h "
+	    "version FROM payonce.alive_hosts()) h "
 	    "HAVING count(version) > 1", NULL },
 	{ "pauses", HEALTH_WARN,
 	    "SELECT kind || ' pauses on ' || owner || ' for ' || left_s || "

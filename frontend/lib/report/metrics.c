@@ -88,8 +88,7 @@ static const struct source	sources[] = {
 	    "WHERE " WAITS_FOR_STORE " GROUP BY kind ORDER BY kind", {
 	    { "store_waiting", "gauge", "kind", "Finished tasks whose files "
 		"the store has not taken." } } },
-	{ "SELECT count(*) AS hosts_alive FROM payonce.host WHERE "
-	    HOST_IS_ALIVE, {
+	{ "SELECT count(*) AS hosts_alive FROM payonce.alive_hosts()", {
 	    { "hosts_alive", "gauge", "", "Hosts whose payonced was seen "
 		"within its lease." } } },
 	{ "SELECT noted_s AS barrier_seconds FROM payonce.barrier", {
@@ -128,7 +127,7 @@ static const struct source	sources[] = {
 	    { "database_bytes", "gauge", "", "Disk space of payonce's tables "
 		"and indexes." } } },
 	{ "SELECT owner AS host, state_bytes, free_bytes AS state_free_bytes "
-	    "FROM payonce.host WHERE " HOST_IS_ALIVE " ORDER BY owner", {
+	    "FROM payonce.alive_hosts() ORDER BY owner", {
 	    { "state_bytes", "gauge", "host", "Disk space of a host's "
 		"state_dir." },
 	    { "state_free_bytes", "gauge", "host", "Free space on the file "

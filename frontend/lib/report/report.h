@@ -9,10 +9,6 @@
 #include "frontend/lib/opts/opts.h"
 #include "sql/queries.h"
 
-#define HOST_STATE	"CASE WHEN " HOST_IS_ALIVE " THEN 'alive' "	\
-			"WHEN left_at IS NULL THEN 'silent' "		\
-			"ELSE 'stopped' END"
-
 /* Tasks whose files the store has not taken; the note is a store worker's. */
 #define WAITS_FOR_STORE	"status IN ('RUNNING', 'SUBMITTED') AND "	\
 			NOTE_CODE_SQL " = '" NOTE_STORE_FAILED "'"
@@ -165,7 +161,7 @@ struct task_filter {
 	const char	*status;	/* a person's word or the database's */
 	const char	*customer;
 	const char	*job;
-	const char	*since;		/* made then or later: TIME_OF() */
+	const char	*since;		/* made then or later: time_of() */
 	const char	*until;		/* made before */
 	const char	*before;	/* with smaller ids than this */
 	const char	*limit;
@@ -188,7 +184,7 @@ PGresult	*tasks_find(struct cli *, const struct task_filter *,
 char	*tasks_what(const PGresult *, int row);
 /* And its cost: "$0.03", the estimate "~$0.03", or "reserved $0.03". */
 void	 tasks_cost(const PGresult *, int row, char *ret, size_t cap);
-/* Of a row with LOST_AGAIN; "" unless several of its attempts may be billed. */
+/* Of a row of paid_attempts(); "" unless several attempts may be billed. */
 enum { AGAIN_TEXT = 160 };
 const char *tasks_lost_again(const PGresult *, int row, char ret[AGAIN_TEXT]);
 

@@ -9,13 +9,6 @@ CREATE OR REPLACE FUNCTION payonce.is_private() RETURNS boolean
 LANGUAGE sql STABLE
 RETURN (pg_catalog.current_setting('payonce.is_private', true) = 'on') IS TRUE;
 
--- The hosts for which the programs' HOST_IS_ALIVE holds.
-CREATE OR REPLACE FUNCTION payonce.alive_hosts() RETURNS SETOF payonce.host
-LANGUAGE sql STABLE AS $$
-	SELECT * FROM payonce.host h WHERE h.pid <> 0 AND h.left_at IS NULL
-	   AND h.seen_at > now() - (h.lease_s + 10) * interval '1 second'
-$$;
-
 -- Whether a hold stays until `payonce release`.
 CREATE OR REPLACE FUNCTION payonce.needs_release(h payonce.kind_hold) RETURNS boolean
 LANGUAGE plpgsql STABLE SECURITY DEFINER
@@ -154,16 +147,15 @@ BEGIN
 	    'payonce waive removed-receipts --note WHY'
 	  FROM payonce.awaited a WHERE a.owner = 'removed-receipts';
 
-	RETURN QUERY SELECT 'awaited', a.owner, NOT s.is_applying, a.noted_at, NULL::bigint,
+	RETURN QUERY SELECT 'awaited', a.owner, NOT a.is_applying, a.noted_at, NULL::bigint,
 	    format('tasks wait for %s to apply its receipts', a.owner), NULL::text,
-	    CASE WHEN s.is_applying
+	    CASE WHEN a.is_applying
 		THEN 'it is running, and finishes when its requests in flight have ended'
 		ELSE 'start payonced there. If no commit was lost, you may instead add --unsent to '
 		    'this command, which then parks nothing. If the host is gone for good' END,
-	    CASE WHEN NOT s.is_applying
+	    CASE WHEN NOT a.is_applying
 		THEN format('payonce waive %s --note WHY', payonce.shell_word(a.owner)) END
-	  FROM payonce.awaited a, LATERAL (SELECT a.seen_at > a.noted_at
-		AND a.owner IN (SELECT h.owner FROM payonce.alive_hosts() h)) s(is_applying)
+	  FROM payonce.awaited_status a
 	 WHERE a.owner <> 'removed-receipts';
 
 	-- Nothing but a repeat ends this for a job without unsent steps, so it counts for a day.
