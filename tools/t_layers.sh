@@ -42,10 +42,16 @@ refuses()
 for directory in common frontend/batch frontend/cli/cmd supervisor/pool worker; do
 	add $directory/own.c "int of_${directory##*/}(void) { return 0; }"
 done
-touch frontend/batch/own.h
+touch frontend/batch/own.h config.h
 calls frontend/cli/allowed.c of_batch
 calls supervisor/task/allowed.c of_pool
 calls worker/allowed.c curl_easy_init
+add frontend/gateway/http/own.c 'int of_http(void) { return 0; }'
+add frontend/gateway/alone.c 'int of_gateway(void) { return 0; }'
+add frontend/gateway/route.c 'int of_http(void); int of_route(void) { return of_http(); }'
+add frontend/batch/batch.c 'int of_batch(void); int of_verb(void) { return of_batch(); }'
+# This tree is its own build directory, so it also has the generated sources.
+add sql/queries.c '/* Made by tools/sql2c from sql/; do not edit. */\n#include "config.h"'
 "$check" . .
 
 while read -r file function; do
@@ -59,7 +65,15 @@ supervisor/sideways.c of_worker
 supervisor/db/upward.c of_pool
 supervisor/network.c curl_easy_init
 worker/database.c PQexec
+frontend/gateway/http/upward.c of_gateway
+frontend/batch/step.c of_verb
 END
+
+add frontend/gateway/ping.c 'int pong(void); int ping(void) { return pong(); }'
+add frontend/gateway/pong.c 'int ping(void); int pong(void) { return ping(); }'
+refuses frontend/gateway/pong.c 'frontend/gateway: these files call each other: .*ping.c'
+rm frontend/batch/batch.[co]
+refuses frontend/batch/batch.c 'finds no call of frontend/batch/batch.c'
 
 add frontend/run/macro.c '#include "frontend/batch/own.h"'
 refuses frontend/run/macro.c 'may not include frontend/batch/own.h'

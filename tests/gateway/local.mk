@@ -3,7 +3,6 @@ EXTRA_PROGRAMS += tests/gateway/check_gateway
 TESTS += \
 	tests/gateway/check_gateway \
 	tests/gateway/t_gateway.sh
-TESTS += tests/gateway/t_layers.sh
 TESTS += tests/gateway/t_keys.py tests/gateway/t_routing.py
 CI_TESTS += tests/gateway/t_clients.sh
 CI_TESTS += tests/gateway/t_stopping.py
@@ -81,7 +80,6 @@ EXTRA_DIST += \
 	tests/gateway/t_keys.py \
 	tests/gateway/t_large.py \
 	tests/gateway/t_launcher.py \
-	tests/gateway/t_layers.sh \
 	tests/gateway/t_moved_state.py \
 	tests/gateway/t_other_server.py \
 	tests/gateway/t_promised_media.py \
