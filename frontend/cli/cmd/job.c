@@ -11,6 +11,7 @@
 #include "common/process/exitcodes.h"
 #include "frontend/lib/command/input.h"
 #include "frontend/lib/report/paths.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/lib/report/comparison.h"
 #include "frontend/lib/report/progress.h"
@@ -226,17 +227,12 @@ job_quote(struct cli *cli, const char *job)
 static void
 job_warn(struct cli *cli, const char *job)
 {
-	PGresult	*res = db_query(cli, "SELECT unnest(warnings) FROM "
-			    "payonce.job WHERE id = $1::bigint", 1, &job);
-	struct cli	 advised = *cli;
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT unnest(warnings) "
+	    "FROM payonce.job WHERE id = $1::bigint", 1, &job);
 
-	/* The advised command needs this one's -c or -d. */
-	advised.command = advice_command(cli);
 	for (int i = 0; i < PQntuples(res); i++)
-		cli_advise(&advised, stderr, "payonce: warning: %s\n",
+		advice_printf(cli, stderr, "payonce: warning: %s\n",
 		    PQgetvalue(res, i, 0));
-	mem_free(advised.command);
-	PQclear(res);
 }
 
 static int

@@ -209,18 +209,15 @@ static void
 say_taken_back(struct cli *cli, const char *id)
 {
 	SCOPED_ROWS PGresult *res = db_query(cli, sql_taken_back, 1, &id);
-	SCOPED_TEXT char *command = advice_command(cli);
 	const char *parked = db_text(res, 0, "parked");
-	struct cli advised = *cli;
 
 	if (parked == NULL)
 		return;
-	advised.command = command;
-	cli_advise(&advised, stdout, "the order is parked as task %s; `payonce "
+	advice_printf(cli, stdout, "the order is parked as task %s; `payonce "
 	    "show %s` has the next steps\n", parked, parked);
 	if (db_text(res, 0, "named") == NULL)
 		return;
-	cli_advise(&advised, stdout, "these tasks were made from the wrong "
+	advice_printf(cli, stdout, "these tasks were made from the wrong "
 	    "result, so theirs are withheld too: %s; once they have ended, "
 	    "`payonce retry %s` makes them again\n", db_text(res, 0, "named"),
 	    db_text(res, 0, "ids"));

@@ -68,6 +68,17 @@ advice_command(const struct cli *cli)
 	return s;
 }
 
+void
+advice_printf(const struct cli *cli, FILE *out, const char *fmt, ...)
+{
+	SCOPED_TEXT char *command = advice_command(cli);
+	va_list ap;
+
+	va_start(ap, fmt);
+	cli_vadvise(command, out, fmt, ap);
+	va_end(ap);
+}
+
 /* The length of "payonce release " and the like at s, else 0. */
 static size_t
 command_len(const char *s)

@@ -147,6 +147,9 @@ struct search_miss {
 extern const struct search_miss	 search_misses[];
 /* advice_command() is "payonce" with the -c or -d in use; caller frees. */
 char	*advice_command(const struct cli *);
+/* advice_printf() is cli_advise() with that command, so also for a service. */
+void	 advice_printf(const struct cli *, FILE *, const char *fmt, ...)
+	    __attribute__((format(printf, 3, 4)));
 /* advice_text() makes that of each `payonce VERB` in a text; caller frees. */
 char	*advice_text(const struct cli *, const char *);
 

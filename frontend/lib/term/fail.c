@@ -26,27 +26,39 @@ say(const struct cli *cli, const char *fmt, va_list ap)
 }
 
 void
-cli_advise(const struct cli *cli, FILE *out, const char *fmt, ...)
+cli_vadvise(const char *command, FILE *out, const char *fmt, va_list ap)
 {
-	static const char	 mark[] = "`payonce ";
-	const char		*rest, *at;
-	char			*text;
-	va_list			 ap;
+	static const char mark[] = "`payonce ";
+	char *text = NULL;
 
-	va_start(ap, fmt);
-	if (vasprintf(&text, fmt, ap) == -1)
-		text = NULL;
-	va_end(ap);
-	for (rest = text; rest != NULL && cli->command != NULL &&
-	    (at = strstr(rest, mark)) != NULL; rest = at + strlen(mark)) {
-		const bool	 is_bare = at[strlen(mark)] != '-' &&
-				    strncmp(at + strlen(mark), "help", 4) != 0;
+	if (vasprintf(&text, fmt, ap) == -1) {
+		(void)fputs("out of memory\n", out);
+		return;
+	}
+
+	const char *rest = text, *at;
+
+	while (command != NULL && (at = strstr(rest, mark)) != NULL) {
+		const char *verb = at + strlen(mark);
+		const bool is_bare = verb[0] != '-' &&
+		    strncmp(verb, "help", 4) != 0;
 
 		(void)fprintf(out, "%.*s`%s ", (int)(at - rest), rest,
-		    is_bare ? cli->command : "payonce");
+		    is_bare ? command : "payonce");
+		rest = verb;
 	}
-	(void)fputs(rest != NULL ? rest : "out of memory\n", out);
+	(void)fputs(rest, out);
 	free(text);
+}
+
+void
+cli_advise(const struct cli *cli, FILE *out, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	cli_vadvise(cli->command, out, fmt, ap);
+	va_end(ap);
 }
 
 void

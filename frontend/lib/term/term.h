@@ -4,6 +4,7 @@
 #ifndef PAYONCE_COMMON_TERM_H
 #define PAYONCE_COMMON_TERM_H
 
+#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -53,6 +54,9 @@ int	cli_usage(const struct cli *, const char *fmt, ...)
 /* Prints text; the commands that it advises get cli->command, if it is set. */
 void	cli_advise(const struct cli *, FILE *, const char *fmt, ...)
 	    __attribute__((format(printf, 3, 4)));
+/* The same with the command given; NULL leaves the text as it is. */
+void	cli_vadvise(const char *command, FILE *, const char *fmt, va_list)
+	    __attribute__((format(printf, 3, 0)));
 void	cli_help(const struct verb *);
 /* cli_who() is the person who calls, also behind sudo; for --actor. */
 const char	*cli_who(void);
