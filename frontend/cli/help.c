@@ -2,12 +2,14 @@
  * help.c - payonce help: one screen by default, and the rest under --all.
  */
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/batch/verb.h"
 #include "frontend/cli/verbs.h"
 #include "frontend/run/verb.h"
@@ -26,7 +28,7 @@ static const struct {
 	{ "Other", "" }
 };
 
-enum { GROUPS = sizeof(groups) / sizeof(groups[0]) };
+enum { GROUPS = countof(groups) };
 
 static size_t
 group_of(const struct verb *v)
@@ -70,19 +72,19 @@ print_examples(FILE *out)
 static void
 print_bundled_manual(FILE *out)
 {
-	char	 top[PATH_MAX], *slash, *pages, *quoted;
+	char top[PATH_MAX], *slash;
 
 	if (realpath("/proc/self/exe", top) == NULL)
 		return;
 	for (int i = 0; i < 2 && (slash = strrchr(top, '/')) != NULL; i++)
 		*slash = '\0';
-	pages = mem_printf("%s/share/doc/payonce/doc", top);
-	quoted = words_quote(top);
-	if (pages != NULL && quoted != NULL && access(pages, R_OK) == 0)
+
+	SCOPED_TEXT char *pages = mem_printf("%s/share/doc/payonce/doc", top);
+	SCOPED_TEXT char *quoted = words_quote(top);
+
+	if (quoted != NULL && access(pages, R_OK) == 0)
 		(void)fprintf(out, "The manual: %s\nThe reference: man -M "
 		    "%s/share/man payonce\n", pages, quoted);
-	mem_free(pages);
-	mem_free(quoted);
 }
 
 void
@@ -95,7 +97,7 @@ help_print(FILE *out)
 	(void)fputs("Repeat a command to continue it: what is paid for is "
 	    "replayed.  A call whose\nresponse was lost is parked, until you "
 	    "add --retry-parked.\n\n", out);
-	for (size_t i = 0; i < sizeof(usual) / sizeof(*usual); i++)
+	for (size_t i = 0; i < countof(usual); i++)
 		print_line(out, verb_find(usual[i]));
 	(void)fputs("\n`payonce help VERB` explains a verb, and `payonce help "
 	    "--all` lists them all.\n`payonce sandbox DIR` is a trial without "

@@ -5,6 +5,7 @@
  */
 #include "frontend/cli/verbs.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "common/process/exitcodes.h"
@@ -222,8 +223,8 @@ verb_find(const char *name)
 int
 verb_unknown(const struct cli *cli, const char *word)
 {
-	const char	*names[sizeof(verbs) / sizeof(verbs[0])];
-	size_t		 n;
+	const char *names[countof(verbs)];
+	size_t n;
 
 	for (n = 0; verbs[n].name != NULL; n++)
 		names[n] = verbs[n].name;

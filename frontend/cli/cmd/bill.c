@@ -5,13 +5,17 @@
 
 #include <fnmatch.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 
+#include "common/choice.h"
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "provider/price/usage.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/lib/sheet/sheet.h"
 #include "frontend/lib/opts/when.h"
@@ -78,13 +82,13 @@ bare_amount(char *text, const char **currency)
 	    { "US$", "USD" }, { "$", "USD" }, { "EUR", "EUR" },
 	    { "\xe2\x82\xac", "EUR" }, { "GBP", "GBP" },
 	    { "\xc2\xa3", "GBP" } };
-	char	*at;
-	size_t	 i, len;
 
-	for (i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
-		if ((at = strstr(text, signs[i][0])) == NULL)
+	for (size_t i = 0; i < countof(signs); i++) {
+		char *at = strstr(text, signs[i][0]);
+		const size_t len = strlen(signs[i][0]);
+
+		if (at == NULL)
 			continue;
-		len = strlen(signs[i][0]);
 		memmove(at, at + len, strlen(at + len) + 1);
 		*currency = signs[i][1];
 	}
@@ -96,19 +100,13 @@ bare_amount(char *text, const char **currency)
 	/* OpenAI writes zero as 0E-6176, and up to 34 digits. */
 	if (strncasecmp(text, "0E-", 3) == 0)
 		text[1] = '\0';
-	at = text + strcspn(text, ".,");
-	if (strlen(at) > 19 && at[1 + strspn(at + 1, "0123456789")] == '\0')
-		at[19] = '\0';
-	return text;
-}
 
-static int
-put_member(struct buf *out, const char *name, const char *text)
-{
-	if (text == NULL || text[0] == '\0')
-		return 0;
-	return buf_printf(out, ",\"%s\":", name) != 0 ? PO_ENOMEM :
-	    text_put_json(out, text, strlen(text));
+	char *mark = text + strcspn(text, ".,");
+
+	if (strlen(mark) > 19 &&
+	    mark[1 + strspn(mark + 1, "0123456789")] == '\0')
+		mark[19] = '\0';
+	return text;
 }
 
 static bool
@@ -116,36 +114,48 @@ is_total(const char *cell)
 {
 	static const char *const words[] = { "total", "totals", "subtotal",
 	    "grand total", "sum", "summe", "gesamt" };
-	const size_t	 len = strcspn(cell, ":");
-	size_t		 i;
+	const size_t len = strcspn(cell, ":");
 
-	for (i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		if (strlen(words[i]) == len &&
 		    strncasecmp(cell, words[i], len) == 0)
 			return true;
 	return false;
 }
 
+/* What the amounts of a field are multiplied by, or NULL. */
+static const char *
+scale_of(const struct bill *b, const struct row *r, int field)
+{
+	if (b->scale != NULL)
+		return b->scale;
+	if (r->is_in_cents)
+		return "0.01";
+	if (strstr(b->used[field], "nano_usd") != NULL)
+		return "0.000000001";
+	return NULL;
+}
+
 static bool
 read_amount(struct bill *b, const struct row *r, int field,
     char ret[SHEET_NUMBER_MAX], const char **currency)
 {
-	const char	*scale = b->scale != NULL ? b->scale :
-			    r->is_in_cents ? "0.01" :
-			    strstr(b->used[field], "nano_usd") != NULL ?
-			    "0.000000001" : NULL;
-	char		 text[CELL_MAX];
-	int		 rc;
+	const char *scale = scale_of(b, r, field);
+	const char *fault = "not an amount";
+	char text[CELL_MAX];
 
 	(void)snprintf(text, sizeof(text), "%s", r->cells[field]);
-	rc = sheet_number(bare_amount(text, currency), b->decimal_mark, ret);
-	if (rc == 0 && scale != NULL &&
-	    num_decimal_mul(ret, scale, ret, SHEET_NUMBER_MAX) != 0)
-		rc = PO_EINVAL;
-	return rc == 0 || fail(b, "%s %zu: %s \"%.60s\" is %s", r->place,
-	    r->number, b->used[field], r->cells[field],
-	    rc == PO_ERANGE ? "ambiguous; add --decimal . or --decimal ," :
-	    "not an amount");
+
+	const int rc = sheet_number(bare_amount(text, currency),
+	    b->decimal_mark, ret);
+
+	if (rc == 0 && (scale == NULL ||
+	    num_decimal_mul(ret, scale, ret, SHEET_NUMBER_MAX) == 0))
+		return true;
+	if (rc == PO_ERANGE)
+		fault = "ambiguous; add --decimal . or --decimal ,";
+	return fail(b, "%s %zu: %s \"%.60s\" is %s", r->place, r->number,
+	    b->used[field], r->cells[field], fault);
 }
 
 static bool
@@ -170,17 +180,19 @@ add_upstream(struct bill *b, const struct row *r, char sum[SHEET_NUMBER_MAX],
 		return true;
 	if (!read_amount(b, r, BILL_UPSTREAM, amount, currency))
 		return false;
-	return num_decimal_add(sum, amount, sum, SHEET_NUMBER_MAX) == 0 ||
-	    fail(b, "%s %zu: its amounts are too large", r->place, r->number);
+	if (num_decimal_add(sum, amount, sum, SHEET_NUMBER_MAX) != 0)
+		return fail(b, "%s %zu: its amounts are too large", r->place,
+		    r->number);
+	return true;
 }
 
 static bool
 add_row(struct bill *b, const struct row *r)
 {
-	const char	*id = r->cells[BILL_ID], *date = r->cells[BILL_DATE];
-	const char	*model = r->cells[BILL_MODEL], *currency = b->currency;
-	char		 amount[SHEET_NUMBER_MAX] = "0";
-	struct when	 w = { 0 };
+	const char *id = r->cells[BILL_ID], *date = r->cells[BILL_DATE];
+	const char *model = r->cells[BILL_MODEL], *currency = b->currency;
+	char amount[SHEET_NUMBER_MAX] = "0";
+	struct when w = {};
 
 	if (is_total(id) || is_total(date) || is_total(model) ||
 	    (*id == '\0' && *date == '\0' && *model == '\0')) {
@@ -203,8 +215,8 @@ add_row(struct bill *b, const struct row *r)
 	if (*date != '\0' && when_parse(date, b->date_flags, 0, &w) != 0)
 		return fail(b, "%s %zu: %s \"%.60s\": %s%s", r->place,
 		    r->number, b->used[BILL_DATE], date, w.error,
-		    w.is_ambiguous ? ", or add --day-first or --month-first" :
-		    "");
+		    text_if(w.is_ambiguous,
+		    ", or add --day-first or --month-first"));
 	if (*id == '\0' && (w.start <= 86400 || w.end - w.start > 90000))
 		return fail(b, "%s %zu has neither a request id nor a day",
 		    r->place, r->number);
@@ -215,53 +227,56 @@ add_row(struct bill *b, const struct row *r)
 	if (*id == '\0' && b->used[BILL_ID] != NULL &&
 	    strpbrk(amount, "123456789") == NULL)
 		return true;
-	return (buf_printf(&b->charges, "%s{\"amount\":\"%s\"",
-	    buf_left(&b->charges) > 1 ? "," : "", amount) == 0 &&
-	    put_member(&b->charges, "id", id) == 0 &&
-	    put_member(&b->charges, w.end > w.start ? "day" : "at",
-	    w.text) == 0 && put_member(&b->charges, "model", model) == 0 &&
-	    put_member(&b->charges, "currency", currency) == 0 &&
-	    buf_putc(&b->charges, '}') == 0) || fail(b, "too many rows");
+	jout_object(&b->charges, NULL);
+	jout_string(&b->charges, "amount", amount);
+	jout_optional(&b->charges, "id", text_filled_or(id, NULL));
+	jout_optional(&b->charges, w.end > w.start ? "day" : "at",
+	    text_filled_or(w.text, NULL));
+	jout_optional(&b->charges, "model", text_filled_or(model, NULL));
+	jout_optional(&b->charges, "currency", text_filled_or(currency, NULL));
+	jout_end_object(&b->charges);
+	return buf_status(&b->charges) == 0 || fail(b, "too many rows");
 }
 
 static bool
 has_columns(struct bill *b)
 {
-	int	 f;
-
-	for (f = 0; f < BILL_FIELDS; f++)
+	for (int f = 0; f < BILL_FIELDS; f++)
 		if (b->columns[f] != NULL && name_of(b, f, 0) != NULL &&
 		    b->used[f] == NULL)
 			return fail(b, "no column \"%.100s\"", b->columns[f]);
 	if (b->used[BILL_AMOUNT] == NULL)
 		return fail(b, "no column of amounts; export costs, not token "
 		    "counts, or name it with --amount");
-	return b->used[BILL_ID] != NULL || b->used[BILL_DATE] != NULL ||
-	    fail(b, "no column of request ids or dates; name one with --id or "
-	    "--date");
+	if (b->used[BILL_ID] == NULL && b->used[BILL_DATE] == NULL)
+		return fail(b, "no column of request ids or dates; name one "
+		    "with --id or --date");
+	return true;
 }
 
 static bool
 read_rows(struct bill *b, struct sheet *s)
 {
-	struct row	 r = { .place = "line" };
-	int		 at[BILL_FIELDS], f, rc;
-	size_t		 i, len;
+	struct row r = { .place = "line" };
+	int at[BILL_FIELDS], rc;
 
-	for (f = 0; f < BILL_FIELDS; f++)
-		for (i = 0, at[f] = -1; at[f] < 0 &&
+	for (int f = 0; f < BILL_FIELDS; f++) {
+		at[f] = -1;
+		for (size_t i = 0; at[f] < 0 &&
 		    (b->used[f] = name_of(b, f, i)) != NULL; i++)
 			at[f] = sheet_column(s, b->used[f]);
+	}
 	if (!has_columns(b)) {
-		for (i = 0; i < s->ncolumns; i++) {
-			len = strlen(b->error);
-			(void)snprintf(b->error + len, sizeof(b->error) - len,
-			    "%s%s", i > 0 ? ", " : "; found ", s->columns[i]);
+		for (size_t i = 0; i < s->ncolumns; i++) {
+			(void)strlcat(b->error, i > 0 ? ", " : "; found ",
+			    sizeof(b->error));
+			(void)strlcat(b->error, s->columns[i],
+			    sizeof(b->error));
 		}
 		return false;
 	}
 	while ((rc = sheet_next(s)) == 1) {
-		for (f = 0; f < BILL_FIELDS; f++)
+		for (int f = 0; f < BILL_FIELDS; f++)
 			r.cells[f] = at[f] >= 0 ? s->cells[at[f]] : "";
 		r.number = s->line;
 		if (!add_row(b, &r))
@@ -274,25 +289,26 @@ read_rows(struct bill *b, struct sheet *s)
 static void
 detect_mark(struct bill *b, struct sheet *s, int field)
 {
-	const char	*currency, *text, *point, *comma;
-	char		 plain[SHEET_NUMBER_MAX];
-	size_t		 i;
-	int		 at = -1;
+	int at = -1;
 
 	detect_usage(b, sheet_column(s, "usage") >= 0,
 	    sheet_column(s, "model_permaslug") >= 0);
-	for (i = 0; at < 0 && name_of(b, field, i) != NULL; i++)
+	for (size_t i = 0; at < 0 && name_of(b, field, i) != NULL; i++)
 		at = sheet_column(s, name_of(b, field, i));
 	while (at >= 0 && b->decimal_mark == 0 && sheet_next(s) == 1) {
-		text = bare_amount(s->cells[at], &currency);
-		point = strrchr(text, '.');
-		comma = strrchr(text, ',');
+		const char *currency;
+		const char *text = bare_amount(s->cells[at], &currency);
+		const char *point = strrchr(text, '.');
+		const char *comma = strrchr(text, ',');
+		const bool is_comma_last = point == NULL ||
+		    (comma != NULL && comma > point);
+		char plain[SHEET_NUMBER_MAX];
+
 		if (point != NULL && comma == NULL && s->delimiter == ',')
 			b->decimal_mark = '.';
 		else if (point != comma && sheet_number(text, 0, plain) == 0 &&
 		    strchr(plain, '.') != NULL)
-			b->decimal_mark = point == NULL ||
-			    (comma != NULL && comma > point) ? ',' : '.';
+			b->decimal_mark = is_comma_last ? ',' : '.';
 	}
 }
 
@@ -326,40 +342,39 @@ detect_order(struct bill *b, struct sheet *s)
 static bool
 read_csv(struct bill *b, char *text, size_t len)
 {
-	const char	*own[] = { b->columns[BILL_AMOUNT], NULL };
-	struct sheet	 s;
-	FILE		*file;
-	bool		 is_ok = true;
-	int		 pass;
+	const char *own[] = { b->columns[BILL_AMOUNT], NULL };
 
-	for (pass = 0; is_ok && pass < 4; pass++) {
-		if ((file = fmemopen(text, len, "r")) == NULL)
+	for (int pass = 0; pass < 4; pass++) {
+		FILE *file = fmemopen(text, len, "r");
+
+		if (file == NULL)
 			return fail(b, "out of memory");
+
+		SCOPED(sheet_close) struct sheet s = {};
+
 		if (sheet_open_file(&s, file, own[0] != NULL ? own :
 		    names[BILL_AMOUNT]) != 0)
-			is_ok = fail(b, "%s", s.error);
-		else if (pass == 0)
+			return fail(b, "%s", s.error);
+		if (pass == 0)
 			detect_mark(b, &s, BILL_AMOUNT);
 		else if (pass == 1)
 			detect_mark(b, &s, BILL_UPSTREAM);
 		else if (pass == 2)
 			detect_order(b, &s);
-		else
-			is_ok = read_rows(b, &s);
-		sheet_close(&s);
+		else if (!read_rows(b, &s))
+			return false;
 	}
-	return is_ok;
+	return true;
 }
 
 static struct jtext
 field_of(struct bill *b, int field, struct jtext object)
 {
-	const char	*name;
-	struct jtext	 v;
-	size_t		 i;
+	const char *name;
 
-	for (i = 0; (name = name_of(b, field, i)) != NULL; i++) {
-		v = json_at(object, name + (name[0] == '/'));
+	for (size_t i = 0; (name = name_of(b, field, i)) != NULL; i++) {
+		const struct jtext v = json_at(object, name + (name[0] == '/'));
+
 		if (v.at == NULL || jtext_type(v) > JTEXT_STRING)
 			continue;
 		b->used[field] = name;
@@ -372,25 +387,25 @@ field_of(struct bill *b, int field, struct jtext object)
 static bool
 add_object(struct bill *b, struct jtext object, struct jtext bucket_date)
 {
-	struct row	 r = { .place = "record",
-			    .number = b->rows + b->skipped + 1 };
-	char		*texts[BILL_FIELDS] = { NULL };
-	struct jtext	 v;
-	bool		 is_ok = true;
-	int		 f;
+	struct row r = { .place = "record",
+	    .number = b->rows + b->skipped + 1 };
+	char *texts[BILL_FIELDS] = {};
+	bool is_ok = true;
 
-	for (f = 0; f < BILL_FIELDS; f++) {
-		if ((v = field_of(b, f, object)).at == NULL && f == BILL_DATE)
+	for (int f = 0; f < BILL_FIELDS; f++) {
+		struct jtext v = field_of(b, f, object);
+
+		if (v.at == NULL && f == BILL_DATE)
 			v = bucket_date;
 		if (v.at != NULL && jtext_dup_text(v, &texts[f]) != 0)
 			is_ok = fail(b, "out of memory");
-		r.cells[f] = texts[f] != NULL ? texts[f] : "";
+		r.cells[f] = text_or_empty(texts[f]);
 	}
 	/* Anthropic's cost report */
 	r.is_in_cents = text_is_same(b->used[BILL_DATE], "starting_at") &&
 	    text_is_same(b->used[BILL_AMOUNT], "amount");
 	is_ok = is_ok && add_row(b, &r);
-	for (f = 0; f < BILL_FIELDS; f++)
+	for (int f = 0; f < BILL_FIELDS; f++)
 		mem_free(texts[f]);
 	return is_ok;
 }
@@ -401,12 +416,13 @@ list_in(struct jtext object)
 {
 	static const char *const lists[] = { "billing_events", "time_series",
 	    "data", "results", "items", "rows" };
-	struct jtext	 v;
-	size_t		 i;
 
-	for (i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
-		if (jtext_type(v = json_at(object, lists[i])) == JTEXT_ARRAY)
+	for (size_t i = 0; i < countof(lists); i++) {
+		const struct jtext v = json_at(object, lists[i]);
+
+		if (jtext_type(v) == JTEXT_ARRAY)
 			return v;
+	}
 	return (struct jtext){ 0 };
 }
 
@@ -465,33 +481,48 @@ document_len(const char *text)
 static bool
 read_json(struct bill *b, const char *text)
 {
-	struct buf	 clean;
-	size_t		 len, n = 0;
-	bool		 is_ok = true;
+	SCOPED_BUF struct buf clean = { .max = (size_t)2 * FILE_MAX };
 
 	if (b->decimal_mark == 0)
 		b->decimal_mark = '.';
-	buf_init(&clean, (size_t)2 * FILE_MAX);
-	while (is_ok && *(text += strspn(text, " \t\r\n")) != '\0') {
-		len = document_len(text);
-		n++;
+	for (size_t n = 1; *(text += strspn(text, " \t\r\n")) != '\0'; n++) {
+		const size_t len = document_len(text);
+
 		buf_reset(&clean);
-		is_ok = jtext_clean(text, len, &clean) == 0 ?
-		    add_document(b, jtext_of(&clean)) :
-		    fail(b, "JSON document %zu is malformed or truncated", n);
+		if (jtext_clean(text, len, &clean) != 0)
+			return fail(b, "JSON document %zu is malformed or "
+			    "truncated", n);
+		if (!add_document(b, jtext_of(&clean)))
+			return false;
 		text += len;
 	}
-	buf_done(&clean);
-	return is_ok && has_columns(b);
+	return has_columns(b);
+}
+
+static bool
+read_file(struct bill *b, FILE *file)
+{
+	const long len = fseek(file, 0, SEEK_END) == 0 ? ftell(file) : 0;
+
+	if (len <= 0)
+		return fail(b, "the file is empty");
+	if (len > FILE_MAX)
+		return fail(b, "it exceeds 256 MiB; export a shorter period");
+
+	SCOPED_TEXT char *text = mem_alloc((size_t)len + 1);
+
+	if (fseek(file, 0, SEEK_SET) != 0 ||
+	    fread(text, (size_t)len, 1, file) != 1)
+		return fail(b, "it cannot be read into memory");
+	if (strchr("[{", text[strspn(text, " \t\r\n")]) != NULL)
+		return read_json(b, text);
+	return read_csv(b, text, (size_t)len);
 }
 
 bool
 bill_read(struct bill *b, const char *path)
 {
-	FILE	*file = decode_open(path, b->error);
-	char	*text = NULL;
-	long	 len;
-	bool	 is_ok;
+	FILE *file = decode_open(path, b->error);
 
 	buf_init(&b->charges, (size_t)2 * FILE_MAX);
 	if (file == NULL)
@@ -499,21 +530,13 @@ bill_read(struct bill *b, const char *path)
 	/* A column that the user names is the whole amount. */
 	if (b->columns[BILL_AMOUNT] != NULL)
 		b->columns[BILL_UPSTREAM] = "none";
-	len = fseek(file, 0, SEEK_END) == 0 ? ftell(file) : 0;
-	if (len <= 0 || len > FILE_MAX)
-		is_ok = fail(b, len <= 0 ? "the file is empty" :
-		    "it exceeds 256 MiB; export a shorter period");
-	else if (fseek(file, 0, SEEK_SET) != 0 ||
-	    (text = mem_alloc((size_t)len + 1)) == NULL ||
-	    fread(text, (size_t)len, 1, file) != 1 ||
-	    buf_putc(&b->charges, '[') != 0)
-		is_ok = fail(b, "it cannot be read into memory");
-	else if (strchr("[{", text[strspn(text, " \t\r\n")]) != NULL)
-		is_ok = read_json(b, text);
-	else
-		is_ok = read_csv(b, text, (size_t)len);
+	jout_array(&b->charges, NULL);
+
+	const bool is_read = read_file(b, file);
+
 	(void)fclose(file);
-	mem_free(text);
-	return is_ok && (buf_putc(&b->charges, ']') == 0 ||
-	    fail(b, "too many rows"));
+	if (!is_read)
+		return false;
+	jout_end_array(&b->charges);
+	return buf_status(&b->charges) == 0 || fail(b, "too many rows");
 }

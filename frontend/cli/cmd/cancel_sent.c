@@ -7,8 +7,9 @@
  */
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/task/note.h"
 #include "frontend/cli/cmd/cmd.h"
 #include "frontend/instance/instance.h"
@@ -39,18 +40,17 @@ static const char	batch_sql[] =
 static void
 advise_again(struct cli *cli, const struct cancel *c, const char *sentence)
 {
-	char	*command = advice_command(cli);
-	char	*file = c->key_file != NULL ? words_quote(c->key_file) : NULL;
+	SCOPED_TEXT char *command = advice_command(cli);
+	SCOPED_TEXT char *file = NULL;
 
+	if (c->key_file != NULL)
+		file = words_quote(c->key_file);
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "payonce cancel: the vendor has not been told, "
 	    "and may go on billing.  %s, which costs nothing:\n"
-	    "    %s cancel %s%s%s%s\n", sentence, command != NULL ? command :
-	    "payonce", c->job != NULL ? "--job " : "", c->job != NULL ? c->job :
-	    c->task, file != NULL ? " --key-file " : "", file != NULL ? file :
-	    "");
-	mem_free(command);
-	mem_free(file);
+	    "    %s cancel %s%s%s%s\n", sentence, text_or(command, "payonce"),
+	    text_if(c->job != NULL, "--job "), text_or(c->job, c->task),
+	    text_if(file != NULL, " --key-file "), text_or_empty(file));
 }
 
 int
@@ -67,31 +67,32 @@ cancel_untold(struct cli *cli, struct cancel *c)
 int
 cancel_reach_vendor(struct cli *cli, struct cancel *c)
 {
-	const char	*guest;
-	PGresult	*res;
-	int		 rc = 0;
-
 	if (instance_site_of(NULL) == NULL)
 		return 0;
-	if ((res = db_query(cli, sent_sql, 2,
-	    (const char *[]){ c->task, c->job })) == NULL)
+
+	SCOPED_ROWS PGresult *res = db_query(cli, sent_sql, 2,
+	    (const char *[]){ c->task, c->job });
+
+	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	guest = PQntuples(res) > 0 ? db_text(res, 0, "guest") : NULL;
-	if (!instance_is_idle(guest)) {
-		rc = instance_resume_canceled(cli, guest, c->task, c->job);
-		PQclear(res);
-		return rc;
-	}
-	if (PQntuples(res) > 0 && !db_bool(res, 0, "is_served") &&
-	    ((rc = instance_serve_cancel(cli, guest,
-	    db_text(res, 0, "provider"), db_text(res, 0, "model"),
-	    c->key_file)) != 0 ||
-	    (rc = instance_resume_canceled(cli, guest, c->task, c->job)) != 0))
+
+	const bool is_sent = PQntuples(res) > 0;
+	const char *guest = is_sent ? db_text(res, 0, "guest") : NULL;
+
+	if (!instance_is_idle(guest))
+		return instance_resume_canceled(cli, guest, c->task, c->job);
+	if (is_sent && !db_bool(res, 0, "is_served") &&
+	    (instance_serve_cancel(cli, guest, db_text(res, 0, "provider"),
+	    db_text(res, 0, "model"), c->key_file) != 0 ||
+	    instance_resume_canceled(cli, guest, c->task, c->job) != 0)) {
 		advise_again(cli, c, "Run this with the key that bought it");
-	c->is_private = rc == 0 && PQntuples(res) > 0;
-	c->looks = c->is_private ? 6 * c->looks : 0;
-	PQclear(res);
-	return rc != 0 ? EXIT_CODE_FAILED : 0;
+		c->is_private = false;
+		c->looks = 0;
+		return EXIT_CODE_FAILED;
+	}
+	c->is_private = is_sent;
+	c->looks = is_sent ? 6 * c->looks : 0;
+	return 0;
 }
 
 /* A last_error settles nothing: it may be from an earlier try. */
@@ -127,27 +128,28 @@ print_batch(struct cli *cli, const PGresult *res)
 	else
 		cli_advise(cli, stdout, "the cancel of vendor batch %s is "
 		    "requested, but has not reached the vendor%s%s; `payonce "
-		    "show %s` shows the outcome\n", id, error != NULL ? ": " :
-		    "", error != NULL ? error : "", id);
+		    "show %s` shows the outcome\n", id,
+		    text_if(error != NULL, ": "), text_or_empty(error), id);
 }
 
 int
 cancel_tell_batch(struct cli *cli, struct cancel *c, const char *carrier)
 {
-	PGresult	*res;
-	bool		 is_untold;
+	for (;;) {
+		SCOPED_ROWS PGresult *res = db_query(cli, batch_sql, 1,
+		    &carrier);
 
-	while ((res = db_query(cli, batch_sql, 1, &carrier)) != NULL &&
-	    !is_settled(res) && --c->looks > 0) {
-		PQclear(res);
-		if (wait_next(cli, CANCEL_LOOK_MS) != 0)
+		if (res == NULL)
 			return EXIT_CODE_FAILED;
+		if (!is_settled(res) && --c->looks > 0) {
+			if (wait_next(cli, CANCEL_LOOK_MS) != 0)
+				return EXIT_CODE_FAILED;
+			continue;
+		}
+		if (PQntuples(res) > 0 && !cli->is_json)
+			print_batch(cli, res);
+		if (is_settled(res))
+			return EXIT_CODE_OK;
+		return cancel_untold(cli, c);
 	}
-	if (res == NULL)
-		return EXIT_CODE_FAILED;
-	if (PQntuples(res) > 0 && !cli->is_json)
-		print_batch(cli, res);
-	is_untold = !is_settled(res);
-	PQclear(res);
-	return is_untold ? cancel_untold(cli, c) : EXIT_CODE_OK;
 }

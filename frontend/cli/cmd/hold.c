@@ -1,11 +1,14 @@
 /*
  * hold.c - payonce hold and release: stop claiming kinds, and resume them.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/cli/cmd/cmd.h"
 
@@ -51,30 +54,25 @@ begin(struct cli *cli, struct hold *h, int count, char **words)
 static PGresult *
 query_known(struct cli *cli, const char *sql, int nparams, const char **params)
 {
-	const size_t	 nkinds = cli->conf != NULL ? cli->conf->nkinds : 0;
-	PGresult	*res = NULL;
-	struct buf	 names;
-	int		 rc = 0;
+	SCOPED_BUF struct buf names = { .max = NAMES_MAX };
 
-	buf_init(&names, NAMES_MAX);
-	for (size_t i = 0; rc == 0 && i < nkinds; i++)
-		rc = buf_printf(&names, "%s%s", i > 0 ? " " : "",
+	for (size_t i = 0; cli->conf != NULL && i < cli->conf->nkinds; i++)
+		buf_printf(&names, "%s%s", text_if(i > 0, " "),
 		    cli->conf->kinds[i].name);
-	params[0] = buf_text(&names);
-	if (rc == 0)
-		res = db_query(cli, sql, nparams, params);
-	else
+	if (buf_status(&names) != 0) {
 		cli_fail(cli, NULL, "out of memory");
-	buf_done(&names);
-	return res;
+		return NULL;
+	}
+	params[0] = buf_text(&names);
+	return db_query(cli, sql, nparams, params);
 }
 
 static void
 refuse_name(struct cli *cli, const struct hold *h, const char *kinds)
 {
-	char	*command = advice_command(cli);
-	char	*note = words_quote(h->note);
-	char	*next = NULL;
+	SCOPED_TEXT char *command = advice_command(cli);
+	SCOPED_TEXT char *note = words_quote(h->note);
+	SCOPED_TEXT char *next = NULL;
 
 	if (is_private(cli)) {
 		cli_fail(cli, "`payonce models` lists the providers",
@@ -90,32 +88,26 @@ refuse_name(struct cli *cli, const struct hold *h, const char *kinds)
 		cli_fail(cli, next, "nothing was held: there is no kind "
 		    "\"%s\"; the kinds are %s", h->name, kinds);
 	}
-	mem_free(next);
-	mem_free(note);
-	mem_free(command);
 }
 
 /* Refuses a name that would hold nothing.  Returns an exit code. */
 static int
 check_name(struct cli *cli, const struct hold *h)
 {
-	const char	*params[2] = { NULL, h->name };
-	PGresult	*res = NULL;
-	int		 rc = EXIT_CODE_OK;
-
 	/* A provider's hold also applies to the runs and batches to come. */
 	if (is_private(cli) && cli->conf != NULL &&
 	    conf_find_provider(cli->conf, h->name) != NULL)
 		return EXIT_CODE_OK;
-	res = query_known(cli, sql_hold_known, 2, params);
+
+	const char *params[2] = { NULL, h->name };
+	SCOPED_ROWS PGresult *res = query_known(cli, sql_hold_known, 2, params);
+
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	if (!db_bool(res, 0, "is_known")) {
-		refuse_name(cli, h, db_text(res, 0, "kinds"));
-		rc = EXIT_CODE_FAILED;
-	}
-	PQclear(res);
-	return rc;
+	if (db_bool(res, 0, "is_known"))
+		return EXIT_CODE_OK;
+	refuse_name(cli, h, db_text(res, 0, "kinds"));
+	return EXIT_CODE_FAILED;
 }
 
 /* operand is what `payonce release` takes to undo it, as a word of a shell. */
@@ -123,76 +115,69 @@ static void
 print_held(struct cli *cli, const char *kinds, const char *verb,
     const char *operand)
 {
-	char	*command = advice_command(cli);
+	SCOPED_TEXT char *command = advice_command(cli);
 
 	if (cli->is_json)
 		(void)puts("{\"held\":true}");
 	else
 		(void)printf("%s %s held: nothing new is claimed; tasks in "
 		    "flight continue\n  back: %s release %s\n", kinds, verb,
-		    command != NULL ? command : "payonce", operand);
-	mem_free(command);
+		    text_or(command, "payonce"), operand);
 }
 
 static int
 hold_named(struct cli *cli, const struct hold *h)
 {
-	const char	*params[] = { h->name, cli->batch, h->actor, h->note };
-	PGresult	*res = NULL;
-	char		*quoted = NULL;
-	int		 count = 0;
-
 	if (check_name(cli, h) != 0)
 		return EXIT_CODE_FAILED;
-	res = db_query(cli, sql_hold_named, 4, params);
+
+	SCOPED_ROWS PGresult *res = db_query(cli, sql_hold_named, 4,
+	    (const char *[]){ h->name, cli->batch, h->actor, h->note });
+	SCOPED_TEXT char *quoted = words_quote(h->name);
+
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	count = PQntuples(res);
-	PQclear(res);
-	if (count == 0) {
-		(void)puts(cli->is_json ? "{\"held\":false}" : "nothing is "
-		    "held: no active batch matches, and a stopped one buys "
-		    "nothing");
-		return EXIT_CODE_OK;
-	}
-	quoted = words_quote(h->name);
-	print_held(cli, h->name, "is", quoted != NULL ? quoted : h->name);
-	mem_free(quoted);
+	if (PQntuples(res) > 0)
+		print_held(cli, h->name, "is", text_or(quoted, h->name));
+	else if (cli->is_json)
+		(void)puts("{\"held\":false}");
+	else
+		(void)puts("nothing is held: no active batch matches, and a "
+		    "stopped one buys nothing");
 	return EXIT_CODE_OK;
 }
 
 static int
 hold_all(struct cli *cli, const struct hold *h)
 {
-	const char	*params[3] = { NULL, h->actor, h->note };
-	PGresult	*res = query_known(cli, sql_hold_all, 3, params);
-	const char	*kinds = NULL;
-	int		 rc = EXIT_CODE_OK;
+	const char *params[3] = { NULL, h->actor, h->note };
+	SCOPED_ROWS PGresult *res = query_known(cli, sql_hold_all, 3, params);
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	kinds = db_text(res, 0, "kinds");
+
+	const char *kinds = db_text(res, 0, "kinds");
+
 	if (kinds == NULL) {
 		cli_fail(cli, NULL, "nothing was held: there is no kind");
-		rc = EXIT_CODE_FAILED;
-	} else
-		print_held(cli, kinds, strchr(kinds, ',') != NULL ? "are" :
-		    "is", "--all");
-	PQclear(res);
-	return rc;
+		return EXIT_CODE_FAILED;
+	}
+	print_held(cli, kinds, strchr(kinds, ',') != NULL ? "are" : "is",
+	    "--all");
+	return EXIT_CODE_OK;
 }
 
 int
 cmd_hold(struct cli *cli, int argc, char **argv)
 {
-	struct hold	 h = { .actor = cli_who() };
+	struct hold h = { .actor = cli_who() };
 	const struct opt opts[] = {
 		OPT_FLAG("all", &h.is_all, "every kind of a service, except "
 		    "webhooks and alert"),
 		OPT("actor", "A", &h.actor, NULL),
 		OPT("note", "N", &h.note, NULL) };
-	const int	 count = opts_parse(cli, argc, argv, opts, 3, 0, 1);
-	int		 rc = 0;
+	const int count = opts_parse(cli, argc, argv, opts, countof(opts), 0,
+	    1);
 
 	if (count < 0)
 		return opts_status(count);
@@ -201,10 +186,14 @@ cmd_hold(struct cli *cli, int argc, char **argv)
 		    "the hold");
 	if (h.actor[0] == '\0')
 		return cli_usage(cli, "--actor is empty; name who holds it");
-	rc = begin(cli, &h, count, argv);
+
+	const int rc = begin(cli, &h, count, argv);
+
 	if (rc != 0)
 		return rc;
-	return h.is_all ? hold_all(cli, &h) : hold_named(cli, &h);
+	if (h.is_all)
+		return hold_all(cli, &h);
+	return hold_named(cli, &h);
 }
 
 static void
@@ -229,17 +218,19 @@ print_released(struct cli *cli, const struct hold *h, const PGresult *res)
 int
 cmd_release(struct cli *cli, int argc, char **argv)
 {
-	struct hold	 h = { .actor = cli_who() };
+	struct hold h = { .actor = cli_who() };
 	const struct opt opts[] = {
 		OPT_FLAG("all", &h.is_all, "every held kind of a service"),
 		OPT("actor", "A", &h.actor, NULL) };
-	const int	 count = opts_parse(cli, argc, argv, opts, 2, 0, 1);
-	PGresult	*res = NULL;
-	int		 rc = 0;
+	const int count = opts_parse(cli, argc, argv, opts, countof(opts), 0,
+	    1);
 
 	if (count < 0)
 		return opts_status(count);
-	rc = begin(cli, &h, count, argv);
+
+	const int rc = begin(cli, &h, count, argv);
+	SCOPED_ROWS PGresult *res = NULL;
+
 	if (rc != 0)
 		return rc;
 	if (h.is_all)
@@ -253,6 +244,5 @@ cmd_release(struct cli *cli, int argc, char **argv)
 		json_print_rows(res);
 	else
 		print_released(cli, &h, res);
-	PQclear(res);
 	return EXIT_CODE_OK;
 }

@@ -1,13 +1,15 @@
 /*
  * models.c - payonce models: the providers and their models, with prices.
  */
+#include <stdcountof.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/cli/cmd/cmd.h"
 #include "frontend/instance/instance.h"
@@ -29,33 +31,41 @@ struct price_summary {
 struct conf *
 models_conf(struct cli *cli, bool wants_settings)
 {
-	const struct instance	 o = { .state = instance_chosen_state() };
-	struct conf		*conf = NULL;
-	char			*prices, *list = NULL;
+	const struct instance o = { .state = instance_chosen_state() };
 
 	if (models_has_service(cli))
 		return db_conf(cli, "correct it", "name it with -c");
-	if ((prices = pricefile_read_user(cli)) == NULL)
+
+	SCOPED_TEXT char *prices = pricefile_read_user(cli);
+	struct conf *conf = NULL;
+
+	if (prices == NULL)
 		return NULL;
-	if (o.state != NULL && (wants_settings || instance_is_named()) &&
-	    (conf = instance_load_conf(&o, NULL)) != NULL)
+	if (o.state != NULL && (wants_settings || instance_is_named()))
+		conf = instance_load_conf(&o, NULL);
+	if (conf != NULL)
 		sdks_add(conf);
-	if (conf == NULL && (conf = models_load_conf(NULL)) == NULL)
+	else
+		conf = models_load_conf(NULL);
+	if (conf == NULL) {
 		cli_fail(cli, "`make install`, or name their directory in "
 		    "PAYONCE_LIBEXEC", "the provider files cannot be read");
-	else if (instance_is_named() &&
-	    (list = pricefile_for_state(o.state, prices)) != NULL &&
-	    pricelist_check(slice_of(list)) == 0)
+		return NULL;
+	}
+	if (!instance_is_named())
+		return conf;
+
+	SCOPED_TEXT char *list = pricefile_for_state(o.state, prices);
+
+	if (list != NULL && pricelist_check(slice_of(list)) == 0)
 		(void)models_use_prices(conf, list);
-	mem_free(list);
-	mem_free(prices);
 	return conf;
 }
 
 static const char *
 or_null(const char *text)
 {
-	return text[0] != '\0' ? text : NULL;
+	return text_filled_or(text, NULL);
 }
 
 static bool
@@ -84,8 +94,9 @@ describe_formula(const struct rates *rates, char *ret)
 		    inputs[i], strlen(inputs[i]) }, amount) != 0)
 			continue;
 		words_price(amount, "USD", money, sizeof(money));
-		(void)snprintf(ret, PRICE_MAX, "%s%s %s", rates->formula_kind ==
-		    FORMULA_COST ? "" : "about ", money, units[i]);
+		(void)snprintf(ret, PRICE_MAX, "%s%s %s",
+		    text_if(rates->formula_kind != FORMULA_COST, "about "),
+		    money, units[i]);
 		return true;
 	}
 	return false;
@@ -114,39 +125,40 @@ describe(const struct provider *p, const char *model, struct price_summary *s)
 		return;
 	if (s->input[0] != '\0') {
 		(void)snprintf(s->text, PRICE_MAX, "%s/M in%s%s%s", in,
-		    out[0] != '\0' ? ", " : "", out,
-		    out[0] != '\0' ? "/M out" : "");
+		    text_if(out[0] != '\0', ", "), out,
+		    text_if(out[0] != '\0', "/M out"));
 	} else if (rates_get(&rates, "seconds", each)) {
 		words_price(each, "USD", in, sizeof(in));
 		(void)snprintf(s->text, PRICE_MAX, "%s per second", in);
+	} else if (source == PRICE_NONE) {
+		(void)strlcpy(s->text, "unknown", PRICE_MAX);
+	} else if (source == PRICE_RESPONSE) {
+		(void)strlcpy(s->text, "stated in the response", PRICE_MAX);
 	} else {
-		(void)strlcpy(s->text, source == PRICE_NONE ? "unknown" :
-		    source == PRICE_RESPONSE ?
-		    "stated in the response" : "depends on the request",
-		    PRICE_MAX);
+		(void)strlcpy(s->text, "depends on the request", PRICE_MAX);
 	}
 }
 
 static bool
 has_key(const struct cli *cli, const struct conf *conf, const char *provider)
 {
-	char		*path = models_has_service(cli) ?
-			    conf_secret_path(conf, provider) : NULL;
-	const bool	 is_saved = path != NULL && access(path, F_OK) == 0;
+	if (models_has_service(cli)) {
+		SCOPED_TEXT char *path = conf_secret_path(conf, provider);
 
-	mem_free(path);
-	return is_saved || models_has_key(conf, provider);
+		if (access(path, F_OK) == 0)
+			return true;
+	}
+	return models_has_key(conf, provider);
 }
 
 static void
 put_row(const struct cli *cli, const struct conf *conf, const struct model *m,
     const struct retirement *end, struct table *t)
 {
-	const bool		 is_ready = has_key(cli, conf, m->provider);
-	char			 own[KEY_VARIABLE_MAX];
-	const char		*variable = models_key_variable(conf,
-				    m->provider, own);
-	struct price_summary	 s;
+	const bool is_ready = has_key(cli, conf, m->provider);
+	char own[KEY_VARIABLE_MAX];
+	const char *variable = models_key_variable(conf, m->provider, own);
+	struct price_summary s;
 
 	describe(conf_find_provider(conf, m->provider)->provider, m->name, &s);
 	if (cli->is_json) {
@@ -157,23 +169,28 @@ put_row(const struct cli *cli, const struct conf *conf, const struct model *m,
 		    { "key_variable", variable }, { "ends", or_null(end->day) },
 		    { "successor", or_null(end->successor) } };
 
-		for (size_t i = 0; i < sizeof(members) / sizeof(*members);
-		    i++) {
+		for (size_t i = 0; i < countof(members); i++) {
 			(void)printf("%c\"%s\":", i == 0 ? '{' : ',',
 			    members[i][0]);
 			json_put_text(members[i][1]);
 		}
-		(void)printf(",\"has_key\":%s}\n", is_ready ? "true" : "false");
+		(void)printf(",\"has_key\":%s}\n", bool_text(is_ready));
 		return;
 	}
 	table_cellf(t, is_ready ? COLOUR_GREEN : COLOUR_NONE, "%s%s",
-	    m->provider, is_ready && cli->is_tty ? " *" : "");
-	table_cell(t, COLOUR_NONE, m->name[0] != '\0' ? m->name : "(yours)");
-	table_cellf(t, COLOUR_NONE, "%s%s%s", s.text, end->day[0] == '\0' ? "" :
-	    end->has_ended ? "; ended " : "; ends ", end->day);
-	if (!cli->is_tty)
-		table_cellf(t, COLOUR_NONE, "%s%s", is_ready ? "present" :
-		    "set ", is_ready ? "" : variable);
+	    m->provider, text_if(is_ready && cli->is_tty, " *"));
+	table_cell(t, COLOUR_NONE, text_filled_or(m->name, "(yours)"));
+	if (end->day[0] == '\0')
+		table_cell(t, COLOUR_NONE, s.text);
+	else
+		table_cellf(t, COLOUR_NONE, "%s; %s %s", s.text,
+		    end->has_ended ? "ended" : "ends", end->day);
+	if (cli->is_tty)
+		return;
+	if (is_ready)
+		table_cell(t, COLOUR_NONE, "present");
+	else
+		table_cellf(t, COLOUR_NONE, "set %s", variable);
 }
 
 /* A terminal gets a few models of each provider with a key, and those last. */
@@ -190,7 +207,8 @@ put_rows(const struct cli *cli, const struct models *all, const char *text,
 		for (size_t i = 0; i < all->count; i++) {
 			const struct model	*m = &all->v[i];
 
-			shown = m->is_default ? 0 : shown;
+			if (m->is_default)
+				shown = 0;
 			if ((text != NULL && !strcasestr(m->name, text) &&
 			    !strcasestr(m->provider, text)) ||
 			    (is_brief && shown >= (pass ? SHOWN_MAX : 1)) ||
@@ -219,61 +237,65 @@ refuse(const struct cli *cli, const struct models *all, const char *text,
 	if (hidden > 0)
 		return cli_usage(cli, "every model with \"%s\" in its name was "
 		    "shut down; --all lists them", text);
-	return models_nearest(all, text, near) == 0 ? cli_usage(cli, "no "
-	    "provider or model has \"%s\" in its name", text) : cli_usage(cli,
-	    "no provider or model has \"%s\" in its name; did you mean \"%s\"?",
-	    text, near[0]);
+	if (models_nearest(all, text, near) == 0)
+		return cli_usage(cli, "no provider or model has \"%s\" in its "
+		    "name", text);
+	return cli_usage(cli, "no provider or model has \"%s\" in its name; "
+	    "did you mean \"%s\"?", text, near[0]);
 }
 
 int
 models_print(struct cli *cli, const struct conf *conf, const char *text,
     bool has_ended)
 {
-	struct table	*t = table_new();
-	struct models	 all;
-	size_t		 hidden = 0;
-	int		 rc = EXIT_CODE_FAILED;
+	SCOPED(table_free) struct table *t = table_new();
+	SCOPED(models_done) struct models all = {};
+	size_t hidden = 0;
 
 	table_column(t, "PROVIDER", 0);
 	table_column(t, "MODEL", COLUMN_SHRINK);
 	table_column(t, "PRICE", 0);
 	if (!cli->is_tty)
 		table_column(t, "KEY", 0);
-	if (!models_read(&all, conf) || !models_list(&all))
-		cli_fail(cli, NULL, "out of memory");
-	else if (put_rows(cli, &all, text, has_ended, t, &hidden) == 0 &&
+	models_read(&all, conf);
+	models_list(&all);
+	if (put_rows(cli, &all, text, has_ended, t, &hidden) == 0 &&
 	    text != NULL)
-		rc = refuse(cli, &all, text, hidden);
-	else if (cli->is_json || table_print(t, cli, stdout) == 0)
-		rc = EXIT_CODE_OK;
-	if (rc == 0 && cli->is_tty && !cli->is_json)
+		return refuse(cli, &all, text, hidden);
+	if (cli->is_json)
+		return EXIT_CODE_OK;
+	if (table_print(t, cli, stdout) != 0)
+		return EXIT_CODE_FAILED;
+	if (cli->is_tty)
 		(void)printf("\n* its key is present    /M per million "
 		    "tokens\n`payonce models TEXT` searches all %zu models, as "
-		    "in `payonce models gpt`.\n%s", all.count, hidden > 0 ?
-		    "--all adds those that were shut down.\n" : "");
-	models_done(&all);
-	table_free(&t);
-	return rc;
+		    "in `payonce models gpt`.\n%s", all.count, text_if(
+		    hidden > 0, "--all adds those that were shut down.\n"));
+	return EXIT_CODE_OK;
 }
 
 int
 cmd_models(struct cli *cli, int argc, char **argv)
 {
-	const char		*env_file = NULL;
-	bool			 has_ended = false;
-	const struct opt	 opts[] = {
+	const char *env_file = NULL;
+	bool has_ended = false;
+	const struct opt opts[] = {
 		OPT_FLAG("all", &has_ended, "also those that were shut down"),
 		OPT("env-file", "FILE", &env_file, "also looks for keys there")
 	};
-	struct conf		*conf;
-	int			 n, rc;
+	const int n = opts_parse(cli, argc, argv, opts, countof(opts), 0, 1);
 
-	if ((n = opts_parse(cli, argc, argv, opts, 2, 0, 1)) < 0)
+	if (n < 0)
 		return opts_status(n);
-	if ((conf = models_conf(cli, false)) == NULL)
+
+	SCOPED(conf_free) struct conf *conf = models_conf(cli, false);
+
+	if (conf == NULL)
 		return EXIT_CODE_FAILED;
-	if ((rc = envfile_load(cli, conf, env_file)) == 0)
-		rc = models_print(cli, conf, n > 0 ? argv[0] : NULL, has_ended);
-	conf_free(&conf);
-	return rc;
+
+	const int rc = envfile_load(cli, conf, env_file);
+
+	if (rc != 0)
+		return rc;
+	return models_print(cli, conf, n > 0 ? argv[0] : NULL, has_ended);
 }

@@ -5,6 +5,7 @@
 #include "frontend/cli/cmd/own.h"
 
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/statedir/installation.h"
 #include "conf/conf.h"
 #include "frontend/lib/db/db.h"
@@ -12,21 +13,22 @@
 int
 db_open_own(struct cli *cli)
 {
-	char		 id[INSTALLATION_ID_SIZE], text[INSTALLATION_TEXT_SIZE];
-	PGresult	*res;
-	int		 rc = db_open(cli);
+	char id[INSTALLATION_ID_SIZE], text[INSTALLATION_TEXT_SIZE];
 
-	if (rc != 0 || cli->conf == NULL ||
-	    installation_read(cli->conf->state_dir, id) == NULL)
-		return rc;
-	if ((res = db_query(cli, "SELECT WHERE payonce.installation() <> $1", 1,
-	    (const char *[]){ id })) == NULL)
+	if (db_open(cli) != 0)
 		return EXIT_CODE_FAILED;
-	if (PQntuples(res) > 0) {
-		cli_fail(cli, NULL, "%s",
-		    installation_refusal(cli->conf->state_dir, text));
-		rc = EXIT_CODE_FAILED;
-	}
-	PQclear(res);
-	return rc;
+	if (cli->conf == NULL ||
+	    installation_read(cli->conf->state_dir, id) == NULL)
+		return 0;
+
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT WHERE "
+	    "payonce.installation() <> $1", 1, (const char *[]){ id });
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	if (PQntuples(res) == 0)
+		return 0;
+	cli_fail(cli, NULL, "%s",
+	    installation_refusal(cli->conf->state_dir, text));
+	return EXIT_CODE_FAILED;
 }

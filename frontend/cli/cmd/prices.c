@@ -3,6 +3,7 @@
  */
 #include "frontend/cli/cmd/prices.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,12 +18,14 @@
 #include "frontend/lib/vendors/models.h"
 #include "frontend/lib/vendors/sdks.h"
 #include "conf/conf.h"
+#include "common/choice.h"
 #include "common/decode.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/process/secret.h"
 #include "provider/price/user_rates.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "transfer/proxy.h"
 #include "frontend/lib/opts/when.h"
@@ -55,12 +58,14 @@ static int
 download(struct cli *cli, const struct provider *p, const char *url,
     char **headers, struct buf *body)
 {
-	struct exchange	 x = { .url = url, .headers = headers, .timeout_s = 60,
-			    .is_download = true, .may_redirect = p == NULL,
-			    .proxy = p != NULL && models_has_service(cli) ?
-			    proxy_for(p, url) : NULL,
-			    .ca_file = find_certificates(p) };
-	const CURLcode	 code = exchange_run(&x, body);
+	struct exchange x = { .url = url, .headers = headers, .timeout_s = 60,
+	    .is_download = true, .may_redirect = p == NULL,
+	    .ca_file = find_certificates(p) };
+
+	if (p != NULL && models_has_service(cli))
+		x.proxy = proxy_for(p, url);
+
+	const CURLcode code = exchange_run(&x, body);
 
 	if (code == CURLE_OK)
 		return 0;
@@ -75,85 +80,89 @@ static int
 convert(struct cli *cli, const char *name, const struct buf *text,
     struct import *im)
 {
-	struct buf	 json;
-	int		 rc;
+	SCOPED_BUF struct buf json = { .max = (size_t)3 * SOURCE_MAX };
+	const int rc = jtext_clean(buf_text(text), buf_left(text), &json);
 
-	buf_init(&json, (size_t)3 * SOURCE_MAX);
-	if ((rc = jtext_clean(buf_text(text), buf_left(text), &json)) != 0) {
+	if (rc != 0) {
 		cli_fail(cli, formats, "%s is not complete JSON", name);
-	} else {
-		import_json(im, jtext_of(&json));
-		if ((rc = im->rc) != 0)
-			cli_fail(cli, formats, "%s: %s", name, rc == PO_ERANGE ?
-			    "a price is negative or not a number" :
-			    "too many prices");
+		return rc;
 	}
-	buf_done(&json);
-	return rc;
+	import_json(im, jtext_of(&json));
+	if (im->rc == PO_ERANGE)
+		cli_fail(cli, formats, "%s: a price is negative or not a "
+		    "number", name);
+	else if (im->rc != 0)
+		cli_fail(cli, formats, "%s: too many prices", name);
+	return im->rc;
+}
+
+static int
+read_file(struct cli *cli, const char *path, struct buf *text)
+{
+	char error[DECODE_ERROR_MAX], block[8192];
+	FILE *file = decode_open(path, error);
+	size_t n;
+
+	if (file == NULL) {
+		cli_fail(cli, formats, "%s: %s", path, error);
+		return PO_EIO;
+	}
+	do
+		n = fread(block, 1, sizeof(block), file);
+	while (buf_put(text, block, n) == 0 && n == sizeof(block));
+	(void)fclose(file);
+	if (buf_status(text) != 0)
+		cli_fail(cli, formats, "%s exceeds 16 MiB", path);
+	return buf_status(text);
 }
 
 static int
 read_source(struct cli *cli, const char *source, struct import *im)
 {
-	char		 error[DECODE_ERROR_MAX], block[8192];
-	struct buf	 text;
-	FILE		*file;
-	size_t		 n = sizeof(block);
-	int		 rc = 0;
+	SCOPED_BUF struct buf text = { .max = SOURCE_MAX };
+	int rc;
 
-	buf_init(&text, SOURCE_MAX);
 	if (strncmp(source, "https://", 8) == 0 ||
-	    strncmp(source, "http://", 7) == 0) {
+	    strncmp(source, "http://", 7) == 0)
 		rc = download(cli, NULL, source, NULL, &text);
-	} else if ((file = decode_open(source, error)) == NULL) {
-		cli_fail(cli, formats, "%s: %s", source, error);
-		rc = PO_EIO;
-	} else {
-		while (rc == 0 && n == sizeof(block)) {
-			n = fread(block, 1, sizeof(block), file);
-			rc = buf_put(&text, block, n);
-		}
-		(void)fclose(file);
-		if (rc != 0)
-			cli_fail(cli, formats, "%s exceeds 16 MiB", source);
-	}
-	if (rc == 0)
-		rc = convert(cli, source, &text, im);
-	buf_done(&text);
-	return rc;
+	else
+		rc = read_file(cli, source, &text);
+	if (rc != 0)
+		return rc;
+	return convert(cli, source, &text, im);
 }
 
 static int
 ask_model(struct cli *cli, const struct provider *p, const char *key,
     const char *model, struct import *im)
 {
-	const struct task_context	 task = { .key = key, .model = model };
-	struct slice			 entry;
-	enum name_match			 known = NAME_OTHER;
-	struct request			 r = { 0 };
-	struct buf			 body;
-	char				*error = NULL;
-	int				 rc;
+	struct slice entry;
+	enum name_match known = NAME_OTHER;
 
 	pricelist_find(slice_of(buf_text(&im->list)), model, &known, &entry);
 	pricelist_find(slice_of(buf_text(&im->timed)), model, &known, &entry);
 	if (model == NULL || known == NAME_EXACT)
 		return 0;
-	buf_init(&body, SOURCE_MAX);
-	if ((rc = provider_build_pricing(p, &task, &r, &error)) != 0) {
+
+	const struct task_context task = { .key = key, .model = model };
+	SCOPED(request_done) struct request r = {};
+	SCOPED_BUF struct buf body = { .max = SOURCE_MAX };
+	SCOPED_TEXT char *error = NULL;
+	int rc = provider_build_pricing(p, &task, &r, &error);
+
+	if (rc != 0) {
 		cli_fail(cli, formats, "cannot request prices (cost.url): %s",
-		    error != NULL ? error : po_strerror(rc));
-	} else if ((rc = download(cli, p, r.url, r.headers, &body)) == 0) {
-		rc = convert(cli, r.url, &body, im);
-	} else if (rc == PO_ENOENT) {
-		cli_fail(cli, NULL, "the vendor has no price for %s", model);
-		im->skipped++;
-		rc = 0;
+		    text_or(error, po_strerror(rc)));
+		return rc;
 	}
-	mem_free(error);
-	request_done(&r);
-	buf_done(&body);
-	return rc;
+	rc = download(cli, p, r.url, r.headers, &body);
+	if (rc == 0)
+		return convert(cli, r.url, &body, im);
+	if (rc != PO_ENOENT)
+		return rc;
+	cli_fail(cli, NULL, "the vendor has no price for %s", model);
+	im->skipped++;
+	return 0;
 }
 
 /* A service has it in a file, and a user in the environment. */
@@ -161,65 +170,94 @@ static int
 read_key(const struct cli *cli, const struct conf *conf, const char *provider,
     char **ret, size_t *ret_len)
 {
-	char		 own[KEY_VARIABLE_MAX], *path;
-	const char	*variable, *value;
-	int		 rc = PO_ENOMEM;
-
 	if (models_has_service(cli)) {
-		if ((path = conf_secret_path(conf, provider)) != NULL &&
-		    (rc = confine_read_secret(path, ret, ret_len)) != 0)
+		SCOPED_TEXT char *path = conf_secret_path(conf, provider);
+		const int rc = confine_read_secret(path, ret, ret_len);
+
+		if (rc != 0)
 			cli_fail(cli, "run this as a user who can read the key",
 			    "cannot read %s", path);
-		mem_free(path);
 		return rc;
 	}
-	variable = models_key_variable(conf, provider, own);
-	if ((value = getenv(variable)) == NULL || value[0] == '\0') {
+
+	char own[KEY_VARIABLE_MAX];
+	const char *variable = models_key_variable(conf, provider, own);
+	const char *value = getenv(variable);
+
+	if (value == NULL || value[0] == '\0') {
 		cli_fail(cli, "export it", "the pricing API of %s needs the "
 		    "key in %s", provider, variable);
 		return PO_EINVAL;
 	}
+	*ret = mem_strdup(value);
 	*ret_len = strlen(value);
-	return (*ret = mem_strdup(value)) != NULL ? 0 : rc;
+	return 0;
 }
 
-/* Without named models: those of its kinds, and those used in 90 days. */
+/* The provider's models of the last 90 days; NULL without a database. */
+static PGresult *
+query_used_models(struct cli *cli, const struct conf *conf, const char *name)
+{
+	const char *conf_path = cli->conf_path;
+	SCOPED_TEXT char *next = NULL, *why = NULL;
+	bool is_open;
+
+	if (models_has_service(cli))
+		is_open = db_connect(cli, conf->database, conf->user, &next,
+		    &why) == 0;
+	else
+		is_open = cli->locate != NULL && db_open(cli) == 0;
+	cli->conf_path = conf_path;
+	if (!is_open)
+		return NULL;
+	return db_try(cli, "SELECT DISTINCT model FROM payonce.spend_part "
+	    "WHERE provider = $1 AND day > current_date - 90", 1, &name);
+}
+
+/* Asks for the models of the provider's kinds, and for those that were used. */
+static int
+ask_usual_models(struct cli *cli, const struct conf *conf, const char *name,
+    const char *key, struct import *im)
+{
+	const struct provider *p = conf_find_provider(conf, name)->provider;
+	int rc;
+
+	for (size_t i = 0; i < conf->nkinds; i++) {
+		if (!text_is_same(conf->kinds[i].provider, name))
+			continue;
+		rc = ask_model(cli, p, key, conf->kinds[i].model, im);
+		if (rc != 0)
+			return rc;
+	}
+
+	SCOPED_ROWS PGresult *used = query_used_models(cli, conf, name);
+
+	for (int i = 0; i < PQntuples(used); i++) {
+		rc = ask_model(cli, p, key, db_text(used, i, "model"), im);
+		if (rc != 0)
+			return rc;
+	}
+	if (im->models + im->skipped > 0)
+		return 0;
+	cli_fail(cli, "name the models after the provider", "no model of %s "
+	    "has been used in the last 90 days", name);
+	return PO_ENOENT;
+}
+
 static int
 ask_provider(struct cli *cli, const struct conf *conf, int argc, char **argv,
     struct import *im)
 {
-	const struct provider	*p;
-	const char		*name = argv[0], *conf_path = cli->conf_path;
-	char			*key = NULL, *next = NULL, *why = NULL;
-	PGresult		*used = NULL;
-	size_t			 len = 0, k;
-	int			 i, rc;
+	const struct provider *p = conf_find_provider(conf, argv[0])->provider;
+	char *key = NULL;
+	size_t len = 0;
+	int rc = read_key(cli, conf, argv[0], &key, &len);
 
-	p = conf_find_provider(conf, name)->provider;
-	rc = read_key(cli, conf, name, &key, &len);
-	for (i = 1; rc == 0 && i < argc; i++)
+	if (rc == 0 && argc == 1)
+		rc = ask_usual_models(cli, conf, argv[0], key, im);
+	for (int i = 1; rc == 0 && i < argc; i++)
 		rc = ask_model(cli, p, key, argv[i], im);
-	for (k = 0; rc == 0 && argc == 1 && k < conf->nkinds; k++)
-		if (text_is_same(conf->kinds[k].provider, name))
-			rc = ask_model(cli, p, key, conf->kinds[k].model, im);
-	if (rc == 0 && argc == 1 && (models_has_service(cli) ?
-	    db_connect(cli, conf->database, conf->user, &next, &why) == 0 :
-	    cli->locate != NULL && db_open(cli) == 0))
-		used = db_try(cli, "SELECT DISTINCT model FROM "
-		    "payonce.spend_part WHERE provider = $1 AND day > "
-		    "current_date - 90", 1, &name);
-	cli->conf_path = conf_path;
-	for (i = 0; rc == 0 && i < PQntuples(used); i++)
-		rc = ask_model(cli, p, key, db_text(used, i, "model"), im);
-	PQclear(used);
 	mem_free_secret(key, len);
-	if (rc == 0 && argc == 1 && im->models + im->skipped == 0) {
-		cli_fail(cli, "name the models after the provider", "no model "
-		    "of %s has been used in the last 90 days", name);
-		rc = PO_ENOENT;
-	}
-	mem_free(next);
-	mem_free(why);
 	return rc;
 }
 
@@ -242,23 +280,30 @@ int
 prices_save(const struct cli *cli, const struct pricefile *f, const char *text,
     bool is_dry)
 {
-	bool	 is_changed;
-	int	 rc = is_dry ? 0 : pricefile_write(cli, f, text);
+	if (is_dry) {
+		if (!cli->is_json)
+			(void)printf("not written: %s\n", f->path);
+		return 0;
+	}
 
+	int rc = pricefile_write(cli, f, text);
+	bool is_changed;
+
+	if (rc != 0)
+		return rc;
 	/* This lets `payonce reload` apply it to a private gateway. */
-	if (rc == 0 && !is_dry && models_has_service(cli) &&
-	    !is_for_service(cli))
+	if (models_has_service(cli) && !is_for_service(cli))
 		rc = pricefile_copy(cli, instance_chosen_state(), text,
 		    &is_changed);
 	if (rc != 0 || cli->is_json)
 		return rc;
-	if (is_dry)
-		(void)printf("not written: %s\n", f->path);
+	(void)printf("wrote %s\n", f->path);
+	if (is_for_service(cli))
+		(void)puts("This is the service's list; `payonce reload` "
+		    "applies it.");
 	else
-		(void)printf("wrote %s\n%s\n", f->path, is_for_service(cli) ?
-		    "This is the service's list; `payonce reload` applies it." :
-		    "Your runs and batches with --real-money use it from their "
-		    "next start.");
+		(void)puts("Your runs and batches with --real-money use it "
+		    "from their next start.");
 	return 0;
 }
 
@@ -267,71 +312,72 @@ static int
 confirm_decreases(const struct cli *cli, const struct import_options *o,
     const char *imported, struct import *im, size_t *ret_kept)
 {
-	struct buf	 safe;
-	int		 rc;
+	SCOPED_BUF struct buf safe = { .max = PRICELIST_MAX };
+	const int rc = decreases_remove(slice_of(imported),
+	    slice_of(buf_text(&im->list)), cli->is_json ? stderr : stdout,
+	    &safe, ret_kept);
 
-	buf_init(&safe, PRICELIST_MAX);
-	rc = decreases_remove(slice_of(imported), slice_of(buf_text(&im->list)),
-	    cli->is_json ? stderr : stdout, &safe, ret_kept);
-	if (rc == 0 && *ret_kept > 0 && !o->is_dry && !cli->is_json &&
+	if (rc != 0 || *ret_kept == 0)
+		return rc;
+	if (!o->is_dry && !cli->is_json &&
 	    input_ask("The source may be out of date, and a price that is too "
-	    "low lets a bill exceed\nits limit.  Lower these prices?"))
+	    "low lets a bill exceed\nits limit.  Lower these prices?")) {
 		*ret_kept = 0;
-	if (rc == 0 && *ret_kept > 0) {
-		buf_reset(&im->list);
-		rc = buf_puts(&im->list, buf_text(&safe));
+		return 0;
 	}
-	buf_done(&safe);
-	return rc;
+	buf_reset(&im->list);
+	return buf_puts(&im->list, buf_text(&safe));
+}
+
+static int
+refuse_size(const struct cli *cli)
+{
+	cli_fail(cli, "no price was changed", "too many prices");
+	return EXIT_CODE_FAILED;
 }
 
 static int
 save(const struct cli *cli, const struct conf *conf, struct import *im,
     const struct import_options *o, bool may_lower)
 {
-	FILE			*out = cli->is_json ? stderr : stdout;
-	struct pricefile	 file;
-	struct buf		 old, merged;
-	size_t			 changed = 0, kept = 0, removed = 0;
-	int			 rc = prices_open(cli, conf, o->is_dry, &file);
+	SCOPED(pricefile_close) struct pricefile file = { .lock_fd = -1 };
+	SCOPED_BUF struct buf old = { .max = PRICELIST_MAX };
+	SCOPED_BUF struct buf merged = { .max = PRICELIST_MAX };
+	size_t changed = 0, kept = 0, removed = 0;
+	int rc = prices_open(cli, conf, o->is_dry, &file);
 
-	buf_init(&merged, PRICELIST_MAX);
-	buf_init(&old, PRICELIST_MAX);
-	if (rc == 0 && !may_lower)
-		rc = confirm_decreases(cli, o, file.text, im, &kept);
-	if (rc == 0)
-		rc = prices_remove_fal(cli, file.text,
-		    slice_of(buf_text(&im->timed)), &old, &removed);
-	if (rc == 0)
-		rc = prices_merge(cli, slice_of(buf_text(&old)),
-		    slice_of(buf_text(&im->list)), &merged, &changed);
-	if (rc < 0) {
-		cli_fail(cli, "no price was changed", "too many prices");
-		rc = EXIT_CODE_FAILED;
-	}
-	if (rc == 0 && !cli->is_json)
+	if (rc != 0)
+		return rc;
+	if (!may_lower && confirm_decreases(cli, o, file.text, im, &kept) != 0)
+		return refuse_size(cli);
+	if (prices_remove_fal(cli, file.text, slice_of(buf_text(&im->timed)),
+	    &old, &removed) != 0)
+		return refuse_size(cli);
+	if (prices_merge(cli, slice_of(buf_text(&old)),
+	    slice_of(buf_text(&im->list)), &merged, &changed) != 0)
+		return refuse_size(cli);
+	if (!cli->is_json)
 		(void)printf("models read: %zu, new or changed: %zu, without a "
 		    "price: %zu\n", im->models, changed + removed, im->skipped);
-	if (rc == 0)
-		rc = prices_save(cli, &file, buf_text(&merged), o->is_dry);
-	if (rc == 0 && kept > 0) {
-		(void)fprintf(out, "The prices of %zu model%s were not "
-		    "lowered, since the source may be out of date.\n  To lower "
-		    "them too:\n", kept, kept == 1 ? "" : "s");
-		again_print(out, &(struct again){ .option = "--yes",
-		    .is_whole = true });
-	}
-	buf_done(&old);
-	buf_done(&merged);
-	pricefile_close(&file);
-	return rc;
+	rc = prices_save(cli, &file, buf_text(&merged), o->is_dry);
+	if (rc != 0 || kept == 0)
+		return rc;
+
+	FILE *out = cli->is_json ? stderr : stdout;
+
+	(void)fprintf(out, "The prices of %zu model%s were not lowered, since "
+	    "the source may be out of date.\n  To lower them too:\n", kept,
+	    plural_s((int64_t)kept));
+	again_print(out, &(struct again){ .option = "--yes",
+	    .is_whole = true });
+	return 0;
 }
 
 static int
 load(struct cli *cli, const struct conf *conf, int argc, char **argv,
     struct import *im)
 {
-	int	 rc = PO_EINVAL;
+	int rc = PO_EINVAL;
 
 	if (conf_find_provider(conf, argv[0]) != NULL)
 		rc = ask_provider(cli, conf, argc, argv, im);
@@ -339,13 +385,14 @@ load(struct cli *cli, const struct conf *conf, int argc, char **argv,
 		rc = read_source(cli, argv[0], im);
 	else
 		(void)cli_usage(cli, "import one file at a time");
-	if (rc == 0 && ((im->models == 0 && buf_left(&im->timed) == 0) ||
-	    pricelist_check(slice_of(buf_text(&im->list))) != 0)) {
-		cli_fail(cli, formats, "%s has %s", argv[0], im->models == 0 ?
-		    "no prices" : "a malformed date or time");
-		rc = PO_EINVAL;
-	}
-	return rc;
+	if (rc != 0)
+		return rc;
+	if ((im->models > 0 || buf_left(&im->timed) > 0) &&
+	    pricelist_check(slice_of(buf_text(&im->list))) == 0)
+		return 0;
+	cli_fail(cli, formats, "%s has %s", argv[0],
+	    im->models == 0 ? "no prices" : "a malformed date or time");
+	return PO_EINVAL;
 }
 
 void
@@ -357,23 +404,22 @@ prices_show(const struct cli *cli, const struct conf_provider *cp,
 		[PRICE_RATES] = "cost.rates", [PRICE_LISTED] = "the price list"
 	};
 	enum price_source from = provider_price_source(cp->provider, model);
-	const char	*source = names[from];
-	struct slice	 vendor = { 0 }, entry = { 0 };
+	const char *source = names[from];
+	struct slice vendor = {}, entry = {};
 
 	if (from != PRICE_FIXED)
 		entry = provider_listing(cp->provider, model, &vendor);
 	if (from == PRICE_LISTED && user_rates_is_block(vendor))
 		source = "payonce prices set";
 	if (cli->is_json) {
-		prices_put_json("{\"provider\":", slice_of(cp->desc->name));
-		prices_put_json(",\"model\":", slice_of(model));
-		prices_put_json(",\"source\":", slice_of(source));
-		prices_put_json(",\"entry\":", entry);
-		(void)puts("}");
+		prices_print_json((const struct prices_member[]){
+		    { "provider", slice_of(cp->desc->name) },
+		    { "model", slice_of(model) },
+		    { "source", slice_of(source) }, { "entry", entry }, {} });
 		return;
 	}
-	(void)printf("%s %s: %s%s\n", cp->desc->name, model, source != NULL ?
-	    "priced by " : "no price", source != NULL ? source : "");
+	(void)printf("%s %s: %s%s\n", cp->desc->name, model,
+	    text_if(source != NULL, "priced by "), text_or(source, "no price"));
 	prices_print_entry("  ", slice_line(&vendor));
 	prices_print_entry("  ", entry);
 }
@@ -382,22 +428,21 @@ prices_show(const struct cli *cli, const struct conf_provider *cp,
 static int
 show_model(struct cli *cli, const struct conf *conf, const char *model)
 {
-	struct models	 all;
-	const char	*provider = models_read(&all, conf) ?
-			    models_choose(&all, model) : NULL;
+	SCOPED(models_done) struct models all = {};
 
-	if (provider != NULL)
-		prices_show(cli, conf_find_provider(conf, provider), model);
-	models_done(&all);
-	return provider != NULL ? 0 : models_print(cli, conf, model, true);
+	models_read(&all, conf);
+
+	const char *provider = models_choose(&all, model);
+
+	if (provider == NULL)
+		return models_print(cli, conf, model, true);
+	prices_show(cli, conf_find_provider(conf, provider), model);
+	return 0;
 }
 
 static int
 show_all(struct cli *cli, const struct conf *conf, int argc, char **argv)
 {
-	const struct conf_kind	*k;
-	int			 i;
-
 	if (argc == 0 && !models_has_service(cli))
 		return models_print(cli, conf, NULL, false);
 	if (argc == 1)
@@ -405,12 +450,15 @@ show_all(struct cli *cli, const struct conf *conf, int argc, char **argv)
 	if (argc > 1 && !conf_find_provider(conf, argv[0]))
 		return cli_usage(cli, "expected a provider and a model, such "
 		    "as: openai gpt-5");
-	for (i = 1; i < argc; i++)
+	for (int i = 1; i < argc; i++)
 		prices_show(cli, conf_find_provider(conf, argv[0]), argv[i]);
-	for (k = conf->kinds; argc == 0 && k < conf->kinds + conf->nkinds; k++)
+	for (size_t i = 0; argc == 0 && i < conf->nkinds; i++) {
+		const struct conf_kind *k = &conf->kinds[i];
+
 		if (k->provider != NULL && k->model != NULL)
 			prices_show(cli, conf_find_provider(conf, k->provider),
 			    k->model);
+	}
 	return EXIT_CODE_OK;
 }
 
@@ -431,41 +479,49 @@ advise_estimate(const struct cli *cli, struct slice models)
 	}
 }
 
+static void
+import_done(struct import *im)
+{
+	buf_done(&im->timed);
+	buf_done(&im->list);
+}
+
 static int
 import(struct cli *cli, const struct conf *conf, int argc, char **argv,
     const struct import_options *o)
 {
-	char		 usual[] = DEFAULT_SOURCE;
-	struct when	 day;
-	struct import	 im = { .date = day.text };
-	int		 rc;
+	struct when day;
 
 	if (when_parse(o->date, 0, time(NULL), &day) != 0)
 		return cli_usage(cli, "--date: %s", day.error);
 	day.text[10] = '\0';
-	buf_init(&im.list, PRICELIST_MAX);
-	buf_init(&im.timed, PRICELIST_MAX);
-	if ((argc > 0 ? load(cli, conf, argc, argv, &im) :
-	    load(cli, conf, 1, (char *[]){ usual }, &im)) != 0)
-		rc = EXIT_CODE_FAILED;
-	else if (o->is_printed)
-		rc = fputs(buf_text(&im.list), stdout) >= 0 ? 0 :
-		    EXIT_CODE_FAILED;
+
+	SCOPED(import_done) struct import im = { .date = day.text,
+	    .list.max = PRICELIST_MAX, .timed.max = PRICELIST_MAX };
+	char usual[] = DEFAULT_SOURCE;
+	int rc;
+
+	if (argc > 0)
+		rc = load(cli, conf, argc, argv, &im);
 	else
+		rc = load(cli, conf, 1, (char *[]){ usual }, &im);
+	if (rc != 0)
+		return EXIT_CODE_FAILED;
+	if (!o->is_printed)
 		rc = save(cli, conf, &im, o, argc > 0 || o->is_yes);
+	else if (fputs(buf_text(&im.list), stdout) < 0)
+		rc = EXIT_CODE_FAILED;
 	if (rc == 0)
 		advise_estimate(cli, slice_of(buf_text(&im.timed)));
-	buf_done(&im.timed);
-	buf_done(&im.list);
 	return rc;
 }
 
 int
 cmd_prices(struct cli *cli, int argc, char **argv)
 {
-	struct import_options	 o = { .date = "today" };
-	struct rate_options	 r = { .is_removal = false };
-	const struct opt	 opts[] = {
+	struct import_options o = { .date = "today" };
+	struct rate_options r = {};
+	const struct opt opts[] = {
 		OPT("date", "DAY", &o.date,
 		    "when the source was published; default today"),
 		OPT_FLAG("dry-run", &o.is_dry,
@@ -482,30 +538,30 @@ cmd_prices(struct cli *cli, int argc, char **argv)
 		    "the same for writes to the cache"),
 		OPT_FLAG("remove", &r.is_removal, "returns to the listed rates")
 	};
-	struct conf		*conf;
-	bool			 is_set, has_rates;
-	int			 n, rc;
+	const int n = opts_parse(cli, argc, argv, opts, countof(opts), 0, -1);
 
-	if ((n = opts_parse(cli, argc, argv, opts, sizeof(opts) / sizeof(*opts),
-	    0, -1)) < 0)
+	if (n < 0)
 		return opts_status(n);
-	is_set = n > 0 && strcmp(argv[0], "set") == 0;
-	has_rates = opts_find("input|output|cached|cache-write") != NULL;
+
+	const bool is_set = n > 0 && strcmp(argv[0], "set") == 0;
+	const bool has_rates =
+	    opts_find("input|output|cached|cache-write") != NULL;
+
 	if (!is_set && (has_rates || r.is_removal))
 		return cli_usage(cli, "rates and --remove need `prices set`");
 	if (is_set && opts_find("date|print") != NULL)
 		return cli_usage(cli, "--date and --print are for an import");
 	if (has_rates && r.is_removal)
 		return cli_usage(cli, "--remove takes no rates");
-	if ((conf = models_conf(cli, is_set)) == NULL)
+
+	SCOPED(conf_free) struct conf *conf = models_conf(cli, is_set);
+
+	if (conf == NULL)
 		return EXIT_CODE_FAILED;
 	r.is_yes = o.is_yes;
 	if (is_set)
-		rc = prices_set(cli, conf, n - 1, argv + 1, &r, o.is_dry);
-	else if (n > 0 && strcmp(argv[0], "import") == 0)
-		rc = import(cli, conf, n - 1, argv + 1, &o);
-	else
-		rc = show_all(cli, conf, n, argv);
-	conf_free(&conf);
-	return rc;
+		return prices_set(cli, conf, n - 1, argv + 1, &r, o.is_dry);
+	if (n > 0 && strcmp(argv[0], "import") == 0)
+		return import(cli, conf, n - 1, argv + 1, &o);
+	return show_all(cli, conf, n, argv);
 }

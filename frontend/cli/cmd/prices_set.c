@@ -2,11 +2,14 @@
  * prices_set.c - payonce prices set: a user's own token rates for a model.
  */
 #include <ctype.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <time.h>
 
+#include "common/choice.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/cli/cmd/prices.h"
 #include "frontend/lib/advice/again.h"
@@ -54,23 +57,26 @@ static const struct conf_provider *
 choose_api(const struct cli *cli, const struct conf *conf, const char *name,
     const char *model)
 {
-	const struct conf_provider	*api;
-	struct models			 all;
-	struct slice			 block;
-
 	if (name == NULL) {
-		if (models_read(&all, conf) &&
-		    (name = models_choose(&all, model)) == NULL)
+		SCOPED(models_done) struct models all = {};
+
+		models_read(&all, conf);
+		name = models_choose(&all, model);
+		if (name == NULL)
 			name = models_guess(&all, model);
-		models_done(&all);
 	}
+
+	const struct conf_provider *api;
+	struct slice block;
+
 	if (name == NULL || (api = conf_find_provider(conf, name)) == NULL) {
 		(void)cli_usage(cli, "name the provider of %s before it, such "
 		    "as openai_chat; `payonce models` lists them", model);
 		return NULL;
 	}
-	return provider_listing(api->provider, model, &block).at != NULL ? api :
-	    find_token_api(conf, api);
+	if (provider_listing(api->provider, model, &block).at != NULL)
+		return api;
+	return find_token_api(conf, api);
 }
 
 /* Today's rates for a million tokens; negative where there is none. */
@@ -167,8 +173,8 @@ static int
 put_rate(struct setting *s, const char *option, const char *key,
     const char *given)
 {
-	char	 text[DECIMAL_MAX];
-	double	 value = -1;
+	char text[DECIMAL_MAX];
+	double value = -1;
 
 	if (given == NULL)
 		return 0;
@@ -181,18 +187,21 @@ put_rate(struct setting *s, const char *option, const char *key,
 		    "for a million tokens, such as 2.50, not \"%.40s\"", option,
 		    given);
 	pricelist_format(value, text);
-	return buf_printf(&s->block, "%s=%s/M", key, text) == 0 ? 0 :
-	    EXIT_CODE_FAILED;
+	buf_printf(&s->block, "%s=%s/M", key, text);
+	return 0;
 }
 
 static int
 make_block(struct setting *s, const struct rate_options *o)
 {
-	const struct provider	*p = s->api->provider;
-	const time_t		 now = time(NULL);
-	char			 today[16] = "", list[MODEL_NAME_MAX];
-	struct tm		 tm;
-	int			 rc;
+	const struct provider *p = s->api->provider;
+	const char *const rates[][3] = { { "--input", "\tin", o->input },
+	    { "--output", " out", o->output },
+	    { "--cached", " cached", o->cached },
+	    { "--cache-write", " write", o->cache_write } };
+	const time_t now = time(NULL);
+	char today[16] = "", list[MODEL_NAME_MAX];
+	struct tm tm;
 
 	if (o->input == NULL ||
 	    (o->output == NULL && strstr(s->model, "embed") == NULL))
@@ -200,29 +209,27 @@ make_block(struct setting *s, const struct rate_options *o)
 		    "the vendor's prices for a million tokens");
 	(void)strftime(today, sizeof(today), "%F", gmtime_r(&now, &tm));
 	slice_copy(provider_vendor(p), list, sizeof(list));
-	if (buf_printf(&s->block, "vendor " OWN_VENDOR " date=%s account=%s%s%s"
+	buf_printf(&s->block, "vendor " OWN_VENDOR " date=%s account=%s%s%s"
 	    "\nmodel %s\n", today, provider_secret_name(p),
-	    list[0] != '\0' ? " list=" : "", list, s->model) != 0)
+	    text_if(list[0] != '\0', " list="), list, s->model);
+	for (size_t i = 0; i < countof(rates); i++)
+		if (put_rate(s, rates[i][0], rates[i][1], rates[i][2]) != 0)
+			return EXIT_CODE_USAGE;
+	buf_putc(&s->block, '\n');
+	if (buf_status(&s->block) != 0)
 		return EXIT_CODE_FAILED;
-	if ((rc = put_rate(s, "--input", "\tin", o->input)) != 0 ||
-	    (rc = put_rate(s, "--output", " out", o->output)) != 0 ||
-	    (rc = put_rate(s, "--cached", " cached", o->cached)) != 0 ||
-	    (rc = put_rate(s, "--cache-write", " write", o->cache_write)) != 0)
-		return rc;
-	return buf_putc(&s->block, '\n') == 0 ? check_model(s) :
-	    EXIT_CODE_FAILED;
+	return check_model(s);
 }
 
 /* Copies the list without the model's former rates, and adds the new ones. */
 static int
 edit_list(const struct setting *s, const char *text, struct buf *out)
 {
-	struct slice	 rest = slice_of(text), block, entry;
-	int		 rc = 0;
+	struct slice rest = slice_of(text), block, entry;
 
-	while (rc == 0 && pricelist_next(&rest, "vendor", &block)) {
-		enum name_match	 match = NAME_OTHER;
-		struct slice	 entries = block;
+	while (pricelist_next(&rest, "vendor", &block)) {
+		enum name_match match = NAME_OTHER;
+		struct slice entries = block;
 
 		if (user_rates_apply(s->api->provider, block))
 			pricelist_find(block, s->model, &match, &entry);
@@ -231,52 +238,50 @@ edit_list(const struct setting *s, const char *text, struct buf *out)
 		(void)slice_line(&entries);
 		if (entries.len == entry.len)
 			entry = block;
-		rc = buf_put(out, text, (size_t)(entry.at - text));
+		buf_put(out, text, (size_t)(entry.at - text));
 		text = entry.at + entry.len;
 	}
-	return rc != 0 ? rc : buf_printf(out, "%s%s", text,
-	    buf_text(&s->block));
+	buf_printf(out, "%s%s", text, buf_text(&s->block));
+	return buf_status(out);
 }
 
 static int
 apply(const struct setting *s, struct conf *conf, bool is_dry)
 {
-	struct pricefile	 file;
-	struct buf		 list;
-	double			 before[RATE_NAMES];
-	int			 rc = prices_open(s->cli, conf, is_dry, &file);
+	SCOPED(pricefile_close) struct pricefile file = { .lock_fd = -1 };
+	SCOPED_BUF struct buf list = { .max = PRICELIST_MAX };
+	double before[RATE_NAMES];
+	int rc = prices_open(s->cli, conf, is_dry, &file);
 
+	if (rc != 0)
+		return rc;
 	read_rates(s, before);
-	buf_init(&list, PRICELIST_MAX);
-	if (rc == 0 && (edit_list(s, file.text, &list) != 0 ||
-	    !models_use_prices(conf, buf_text(&list)))) {
+	if (edit_list(s, file.text, &list) != 0 ||
+	    !models_use_prices(conf, buf_text(&list))) {
 		cli_fail(s->cli, NULL, "out of memory");
-		rc = EXIT_CODE_FAILED;
+		return EXIT_CODE_FAILED;
 	}
-	if (rc == 0 && !s->may_fall)
-		rc = refuse_fall(s, before);
-	if (rc == 0 && buf_left(&s->block) == 0 &&
-	    strcmp(file.text, buf_text(&list)) == 0)
+	if (!s->may_fall && refuse_fall(s, before) != 0)
+		return EXIT_CODE_FAILED;
+	if (buf_left(&s->block) == 0 && strcmp(file.text, buf_text(&list)) == 0)
 		cli_fail(s->cli, NULL, "%s has no rates of yours for %s at %s",
 		    file.path, s->model, s->api->desc->name);
-	else if (rc == 0)
+	else
 		rc = prices_save(s->cli, &file, buf_text(&list), is_dry);
-	if (rc == 0) {
-		prices_show(s->cli, s->api, s->model);
-		compare_rates(s, before);
-	}
-	buf_done(&list);
-	pricefile_close(&file);
-	return rc;
+	if (rc != 0)
+		return rc;
+	prices_show(s->cli, s->api, s->model);
+	compare_rates(s, before);
+	return 0;
 }
 
 int
 prices_set(const struct cli *cli, struct conf *conf, int argc, char **argv,
     const struct rate_options *o, bool is_dry)
 {
-	struct setting	 s = { .cli = cli,
-			    .may_fall = o->is_yes || o->is_removal };
-	int		 rc;
+	struct setting s = { .cli = cli, .block.max = PRICELIST_MAX,
+	    .may_fall = o->is_yes || o->is_removal };
+	int rc = 0;
 
 	if (argc < 1 || argc > 2)
 		return cli_usage(cli, "set takes a model, or a provider and a "
@@ -287,11 +292,12 @@ prices_set(const struct cli *cli, struct conf *conf, int argc, char **argv,
 	if (!is_model_name(s.model))
 		return cli_usage(cli, "a model's name has 1 to %d ASCII "
 		    "characters, and no blank, *, # or =", MODEL_NAME_MAX - 1);
-	if ((s.api = choose_api(cli, conf, argc == 2 ? argv[0] : NULL,
-	    s.model)) == NULL)
+	s.api = choose_api(cli, conf, argc == 2 ? argv[0] : NULL, s.model);
+	if (s.api == NULL)
 		return EXIT_CODE_USAGE;
-	buf_init(&s.block, PRICELIST_MAX);
-	if ((rc = o->is_removal ? 0 : make_block(&s, o)) == 0)
+	if (!o->is_removal)
+		rc = make_block(&s, o);
+	if (rc == 0)
 		rc = apply(&s, conf, is_dry);
 	buf_done(&s.block);
 	return rc;

@@ -157,15 +157,14 @@ ask_store(struct removal *r, const PGresult *files, struct buf *stored)
 static int
 remove_batch(struct removal *r, const char *names)
 {
-	SCOPED_ROWS PGresult	*files = lock_files(r, names, NULL);
-	SCOPED_BUF struct buf	 stored = {};
+	SCOPED_ROWS PGresult *files = lock_files(r, names, NULL);
+	SCOPED_BUF struct buf stored = { .max = FILES_BYTES };
 
 	if (files == NULL)
 		return EXIT_CODE_FAILED;
-	buf_init(&stored, FILES_BYTES);
 	jout_array(&stored, NULL);
 
-	int	 rc = ask_store(r, files, &stored);
+	int rc = ask_store(r, files, &stored);
 
 	jout_end_array(&stored);
 	PQclear(PQexec(r->cli->db, "BEGIN ISOLATION LEVEL READ COMMITTED"));
@@ -195,17 +194,16 @@ read_key(struct removal *r)
 int
 purge_local(struct cli *cli, bool is_trial, int64_t *ret_count)
 {
-	struct removal	 r = { .cli = cli, .is_trial = is_trial };
-	struct buf	 names;
-	char		*path;
-	int		 rc = 0, listed = -1;
+	struct removal r = { .cli = cli, .is_trial = is_trial };
+	SCOPED_BUF struct buf names = { .max = BATCH_BYTES };
+	SCOPED_TEXT char *path = mem_printf("%s/artifacts",
+	    cli->conf->state_dir);
+	int rc = 0, listed = -1;
 
 	if (!read_key(&r)) {
 		mem_free_secret(r.key, r.key_len);
 		return EXIT_CODE_FAILED;
 	}
-	path = mem_printf("%s/artifacts", cli->conf->state_dir);
-	buf_init(&names, BATCH_BYTES);
 	r.artifacts = opendir(path);
 	while (r.artifacts != NULL && rc == 0) {
 		listed = list_batch(&r, &names);
@@ -230,8 +228,6 @@ purge_local(struct cli *cli, bool is_trial, int64_t *ret_count)
 	mem_free_secret(r.key, r.key_len);
 	if (r.artifacts != NULL)
 		(void)closedir(r.artifacts);
-	buf_done(&names);
-	mem_free(path);
 	*ret_count = r.count;
 	return rc;
 }

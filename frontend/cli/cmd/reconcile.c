@@ -1,11 +1,14 @@
 /*
  * reconcile.c - payonce reconcile: compares a vendor's export with the books.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "frontend/cli/cmd/bill.h"
+#include "common/choice.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/cli/cmd/cmd.h"
 #include "frontend/lib/report/spend.h"
@@ -53,10 +56,8 @@ static int
 print_findings(const struct cli *cli, const PGresult *res,
     const char *const meaning[2])
 {
-	struct table	*t = table_new();
-	const char	*currency;
-	int64_t		 count = 0;
-	int		 i, rc = 0;
+	SCOPED(table_free) struct table *t = table_new();
+	int64_t count = 0;
 
 	table_column(t, "DAY", 0);
 	table_column(t, "MODEL", COLUMN_SHRINK);
@@ -64,12 +65,13 @@ print_findings(const struct cli *cli, const PGresult *res,
 	table_column(t, "BILLED", COLUMN_RIGHT);
 	table_column(t, "BOOKS", COLUMN_RIGHT);
 	table_column(t, "TASKS", COLUMN_SHRINK);
-	for (i = 0; i < PQntuples(res); i++) {
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *currency = db_text(res, i, "currency");
+
 		if (!text_is_same(db_text(res, i, "verdict"), meaning[0]))
 			continue;
 		if (db_i64(res, i, "nth", 0) == 1)
 			count += db_i64(res, i, "rows", 0);
-		currency = db_text(res, i, "currency");
 		table_cell(t, COLOUR_NONE, db_text(res, i, "day"));
 		table_cell(t, COLOUR_NONE, db_text(res, i, "model"));
 		table_cell(t, COLOUR_NONE, db_text(res, i, "request_id"));
@@ -79,34 +81,32 @@ print_findings(const struct cli *cli, const PGresult *res,
 		    "-");
 		table_cell(t, COLOUR_NONE, db_text(res, i, "tasks"));
 	}
-	if (count > 0) {
-		(void)printf("\n%s:\n", meaning[1]);
-		rc = table_print(t, cli, stdout);
-	}
-	if (rc == 0 && count > (int64_t)table_rows(t))
+	if (count == 0)
+		return 0;
+	(void)printf("\n%s:\n", meaning[1]);
+	if (table_print(t, cli, stdout) != 0)
+		return EXIT_CODE_FAILED;
+	if (count > (int64_t)table_rows(t))
 		(void)puts("these are the largest; --csv lists all");
-	table_free(&t);
-	return rc;
+	return 0;
 }
 
 static int
 print_report(const struct cli *cli, const PGresult *res, const char *actor)
 {
-	struct table	*t = table_new();
-	const char	*verdict, *currency;
-	long long	 applied = 0, due = 0;
-	size_t		 m;
-	int		 i, rc;
+	SCOPED(table_free) struct table *t = table_new();
+	long long applied = 0, due = 0;
 
 	table_column(t, "VERDICT", 0);
 	table_column(t, "COUNT", COLUMN_RIGHT);
 	table_column(t, "BILLED", COLUMN_RIGHT);
 	table_column(t, "BOOKS", COLUMN_RIGHT);
-	for (i = 0; i < PQntuples(res); i++) {
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *verdict = db_text(res, i, "verdict");
+		const char *currency = db_text(res, i, "currency");
+
 		if (db_i64(res, i, "nth", 0) != 1)
 			continue;
-		verdict = db_text(res, i, "verdict");
-		currency = db_text(res, i, "currency");
 		applied += db_i64(res, i, "applied", 0);
 		if (text_is_same(verdict, "differs") ||
 		    text_is_same(verdict, "estimated"))
@@ -119,10 +119,11 @@ print_report(const struct cli *cli, const PGresult *res, const char *actor)
 		table_price(t, COLOUR_NONE, db_text(res, i, "all_booked"),
 		    currency, "-");
 	}
-	rc = table_print(t, cli, stdout);
-	table_free(&t);
-	for (m = 0; rc == 0 && m < sizeof(meanings) / sizeof(meanings[0]); m++)
-		rc = print_findings(cli, res, meanings[m]);
+	if (table_print(t, cli, stdout) != 0)
+		return EXIT_CODE_FAILED;
+	for (size_t i = 0; i < countof(meanings); i++)
+		if (print_findings(cli, res, meanings[i]) != 0)
+			return EXIT_CODE_FAILED;
 	if (actor != NULL)
 		(void)printf("\namounts recorded by %s: %lld\n", actor,
 		    applied);
@@ -132,58 +133,67 @@ print_report(const struct cli *cli, const PGresult *res, const char *actor)
 	if (actor == NULL && due > 0)
 		(void)puts("\nNothing was changed; --apply records the billed "
 		    "amounts.");
-	return rc == 0 ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+	return EXIT_CODE_OK;
 }
 
 static void
 print_source(const struct bill *b, const char *providers)
 {
-	int	 f;
-
 	(void)printf("providers: %s\nrows: %zu", providers, b->rows);
 	if (b->skipped > 0)
 		(void)printf(", and %zu skipped as totals or without an amount",
 		    b->skipped);
 	(void)fputs("\ncolumns:", stdout);
-	for (f = 0; f < BILL_FIELDS; f++)
+	for (int f = 0; f < BILL_FIELDS; f++)
 		if (b->used[f] != NULL)
 			(void)printf(" %s", b->used[f]);
 	(void)puts("\n");
+}
+
+static const char *
+findings_sql(const struct cli *cli, bool is_csv)
+{
+	if (cli->is_json)
+		return FINDINGS("to_json(tasks)") ORDERED;
+	if (is_csv)
+		return FINDINGS("array_to_string(tasks, ' ')") ORDERED;
+	return summary_sql;
 }
 
 static int
 compare(struct cli *cli, char **argv, const struct bill *b, const char *actor,
     bool is_csv)
 {
-	const char	*params[] = { argv[0], buf_text(&b->charges), actor,
-			    argv[1] };
-	PGresult	*found, *res = NULL;
-	int		 rc = EXIT_CODE_OK;
-
-	if (db_open(cli) != 0 ||
-	    (found = db_query(cli, providers_sql, 1, params)) == NULL)
+	if (db_open(cli) != 0)
 		return EXIT_CODE_FAILED;
-	params[0] = db_text(found, 0, "list");
-	if (params[0] == NULL || !db_bool(found, 0, "is_found")) {
-		rc = cli_usage(cli, "no provider \"%s\" is in use; there are: "
-		    "%s", argv[0], PQgetvalue(found, 0, PQfnumber(found,
-		    "known")));
-	} else if ((res = db_query(cli, cli->is_json ?
-	    FINDINGS("to_json(tasks)") ORDERED : is_csv ?
-	    FINDINGS("array_to_string(tasks, ' ')") ORDERED : summary_sql, 4,
-	    params)) == NULL) {
-		rc = EXIT_CODE_FAILED;
-	} else if (cli->is_json) {
+
+	SCOPED_ROWS PGresult *found = db_query(cli, providers_sql, 1,
+	    (const char *[]){ argv[0] });
+
+	if (found == NULL)
+		return EXIT_CODE_FAILED;
+
+	const char *providers = db_text(found, 0, "list");
+
+	if (providers == NULL || !db_bool(found, 0, "is_found"))
+		return cli_usage(cli, "no provider \"%s\" is in use; there "
+		    "are: %s", argv[0],
+		    text_or_empty(db_text(found, 0, "known")));
+
+	SCOPED_ROWS PGresult *res = db_query(cli, findings_sql(cli, is_csv), 4,
+	    (const char *[]){ providers, buf_text(&b->charges), actor,
+	    argv[1] });
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	if (cli->is_json) {
 		json_print_rows(res);
-	} else if (is_csv) {
-		rc = spend_print_csv(res);
-	} else {
-		print_source(b, db_text(found, 0, "names"));
-		rc = print_report(cli, res, actor);
+		return EXIT_CODE_OK;
 	}
-	PQclear(res);
-	PQclear(found);
-	return rc;
+	if (is_csv)
+		return spend_print_csv(res);
+	print_source(b, db_text(found, 0, "names"));
+	return print_report(cli, res, actor);
 }
 
 static void
@@ -197,13 +207,18 @@ report_unpriced(FILE *out, const struct bill *b)
 		    b->unpriced - BILL_UNPRICED_MAX);
 }
 
+static void
+bill_done(struct bill *b)
+{
+	buf_done(&b->charges);
+}
+
 int
 cmd_reconcile(struct cli *cli, int argc, char **argv)
 {
-	struct bill	 b = { 0 };
-	const char	*actor = cli_who(), *mark = "";
-	bool		 is_applied = false, is_csv = false;
-	bool		 is_dmy = false, is_mdy = false;
+	SCOPED(bill_done) struct bill b = {};
+	const char *actor = cli_who(), *mark = "";
+	bool is_applied = false, is_csv = false, is_dmy = false, is_mdy = false;
 	const struct opt opts[] = {
 		OPT("id", "COLUMN", &b.columns[BILL_ID], "and the like name "
 		    "columns that are not recognized; none ignores one"),
@@ -221,31 +236,30 @@ cmd_reconcile(struct cli *cli, int argc, char **argv)
 		OPT_FLAG("apply", &is_applied,
 		    "records the billed amounts; nothing is ever sent"),
 		OPT("actor", "A", &actor, NULL) };
-	int		 rc;
+	const int n = opts_parse(cli, argc, argv, opts, countof(opts), 2, 2);
 
-	if ((rc = opts_parse(cli, argc, argv, opts, sizeof(opts) /
-	    sizeof(opts[0]), 2, 2)) < 0)
-		return opts_status(rc);
+	if (n < 0)
+		return opts_status(n);
 	if (b.scale != NULL && num_decimal_check(b.scale) != 0)
 		return cli_usage(cli, "--scale takes a number such as 0.01");
 	if (strlen(mark) > 1 || strchr(".,", mark[0]) == NULL)
 		return cli_usage(cli, "--decimal takes . or ,");
 	b.decimal_mark = mark[0];
-	b.date_flags = is_dmy ? WHEN_DAY_FIRST : is_mdy ? WHEN_MONTH_FIRST : 0;
-	rc = EXIT_CODE_FAILED;
+	if (is_dmy)
+		b.date_flags = WHEN_DAY_FIRST;
+	else if (is_mdy)
+		b.date_flags = WHEN_MONTH_FIRST;
 	if (!bill_read(&b, argv[1])) {
 		cli_fail(cli, "nothing was changed; `payonce help reconcile` "
 		    "has options for columns, dates and numbers", "%s: %s",
 		    argv[1], b.error);
-	} else {
-		report_unpriced(cli->is_json || is_csv ? stderr : stdout, &b);
-		if (b.has_more)
-			cli_fail(cli, "append the remaining pages to the file",
-			    "%s is incomplete (has_more)", argv[1]);
-		if (!b.has_more || !is_applied || b.used[BILL_ID] != NULL)
-			rc = compare(cli, argv, &b, is_applied ? actor : NULL,
-			    is_csv);
+		return EXIT_CODE_FAILED;
 	}
-	buf_done(&b.charges);
-	return rc;
+	report_unpriced(cli->is_json || is_csv ? stderr : stdout, &b);
+	if (b.has_more)
+		cli_fail(cli, "append the remaining pages to the file",
+		    "%s is incomplete (has_more)", argv[1]);
+	if (b.has_more && is_applied && b.used[BILL_ID] == NULL)
+		return EXIT_CODE_FAILED;
+	return compare(cli, argv, &b, is_applied ? actor : NULL, is_csv);
 }

@@ -5,7 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/statedir/sandbox.h"
 #include "conf/conf.h"
 #include "frontend/cli/doctor/doctor.h"
@@ -16,17 +18,16 @@ static void
 report(struct doctor *d, const char *service, const char *listen,
     const char *path, const struct accounts *a)
 {
-	const bool	 is_gateway = strcmp(service, "gateway") == 0;
-	const char	*noun = is_gateway ? "client key" : "account";
-	const char	*add = is_gateway ? "`payonce gateway --add NAME`" :
-			    "`payonce console --add NAME`";
+	const bool is_gateway = strcmp(service, "gateway") == 0;
+	const char *noun = is_gateway ? "client key" : "account";
+	SCOPED_TEXT char *add = mem_printf("`payonce %s --add NAME`", service);
 
 	if (a->problem[0] != '\0')
 		doctor_say(d, HEALTH_FAIL, service, ACCOUNTS_REPAIR, "%s",
 		    a->problem);
 	else if (a->count > 0)
 		doctor_say(d, HEALTH_OK, service, NULL, "%zu %s%s in %s",
-		    a->count, noun, a->count == 1 ? "" : "s", path);
+		    a->count, noun, plural_s((int64_t)a->count), path);
 	else if (a->has_file || !is_gateway)
 		doctor_say(d, HEALTH_WARN, service, add, "no %s in %s: every "
 		    "request is refused", noun, path);

@@ -1,6 +1,10 @@
 /*
  * disk.c - the space that tables and hosts take, and whether anything frees it.
  */
+#include <sys/param.h>
+
+#include "common/choice.h"
+#include "common/scope.h"
 #include "frontend/lib/advice/former_store.h"
 #include "frontend/cli/doctor/doctor.h"
 #include "conf/conf.h"
@@ -12,16 +16,14 @@ enum { DAY_S = 86400, LOCAL_DAYS = 7 };
 static void
 advise_retention(struct doctor *d)
 {
-	const struct conf	*conf = d->conf;
-	const bool		 has_store = conf != NULL &&
-				    conf->store.url != NULL;
-	char			 advice[256];
+	const struct conf *conf = d->conf;
+	const bool has_store = conf != NULL && conf->store.url != NULL;
+	char advice[256];
 
 	if (has_store && conf->store.is_read) {
-		int	 days = (conf->receipt_retention_s + DAY_S - 1) / DAY_S;
+		const int days = MAX(LOCAL_DAYS,
+		    (conf->receipt_retention_s + DAY_S - 1) / DAY_S);
 
-		if (days < LOCAL_DAYS)
-			days = LOCAL_DAYS;
 		(void)snprintf(advice, sizeof(advice), "add to payonce.conf: "
 		    "retain { local = %dd }. It frees the disk, and the store "
 		    "keeps the files", days);
@@ -29,7 +31,8 @@ advise_retention(struct doctor *d)
 		(void)snprintf(advice, sizeof(advice), "add to payonce.conf, "
 		    "for example: retain { content = 7d  tasks = 90d }. That "
 		    "deletes inputs, results and files%s after 7 days, and the "
-		    "tasks after 90", has_store ? ", also in the store," : "");
+		    "tasks after 90",
+		    text_if(has_store, ", also in the store,"));
 	}
 	doctor_say(d, HEALTH_WARN, "retention", advice, "nothing is ever "
 	    "purged, so the tables and state_dir grow with every task");
@@ -72,23 +75,23 @@ say_retention(struct doctor *d, const PGresult *res)
 void
 doctor_disk(struct doctor *d)
 {
-	const struct conf_retain	 none = { 0 };
-	const struct conf_retain	*r = d->conf != NULL ?
-					    &d->conf->retain : &none;
-	char				 content[16], tasks[16], local[16];
-	PGresult			*res = doctor_ask(d, "disk",
-					    sql_disk_use, 0, NULL);
+	SCOPED_ROWS PGresult *use = doctor_ask(d, "disk", sql_disk_use, 0,
+	    NULL);
+	struct conf_retain ages = {};
+	char content[16], tasks[16], local[16];
 
-	for (int i = 0; i < PQntuples(res); i++)
+	for (int i = 0; i < PQntuples(use); i++)
 		doctor_say(d, HEALTH_OK, "disk", NULL, "%s",
-		    db_text(res, i, "text"));
-	PQclear(res);
-	(void)snprintf(content, sizeof(content), "%d", r->content_s);
-	(void)snprintf(tasks, sizeof(tasks), "%d", r->tasks_s);
-	(void)snprintf(local, sizeof(local), "%d", r->local_s);
-	res = doctor_ask(d, "retention", sql_disk_retention, 3,
-	    (const char *[]){ content, tasks, local });
+		    db_text(use, i, "text"));
+	if (d->conf != NULL)
+		ages = d->conf->retain;
+	(void)snprintf(content, sizeof(content), "%d", ages.content_s);
+	(void)snprintf(tasks, sizeof(tasks), "%d", ages.tasks_s);
+	(void)snprintf(local, sizeof(local), "%d", ages.local_s);
+
+	SCOPED_ROWS PGresult *res = doctor_ask(d, "retention",
+	    sql_disk_retention, 3, (const char *[]){ content, tasks, local });
+
 	if (res != NULL)
 		say_retention(d, res);
-	PQclear(res);
 }

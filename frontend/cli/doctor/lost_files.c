@@ -13,8 +13,10 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/cli/doctor/doctor.h"
 #include "frontend/lib/report/report.h"
@@ -50,109 +52,108 @@ is_attempt(const char *name)
 }
 
 /* Appends a space, the option if there is one, and the quoted value. */
-static int
+static bool
 put_word(struct buf *out, const char *option, const char *value)
 {
-	char	*quoted = value != NULL ? words_quote(value) : NULL;
-	int	 rc = PO_ENOMEM;
+	if (value == NULL)
+		return false;
 
-	if (quoted != NULL)
-		rc = buf_printf(out, " %s%s", option, quoted);
-	mem_free(quoted);
-	return rc;
+	SCOPED_TEXT char *quoted = words_quote(value);
+
+	return quoted != NULL && buf_printf(out, " %s%s", option, quoted) == 0;
 }
 
 /* The key reaches curl through a pipe, so that ps does not show it. */
-static int
+static bool
 put_curl(struct buf *out, const struct conf *conf)
 {
-	char	*key = conf_store_secret(conf);
-	char	*scope = mem_printf("aws:amz:%s:s3", conf->store.region);
-	int	 rc;
+	SCOPED_TEXT char *key = conf_store_secret(conf);
+	SCOPED_TEXT char *scope = mem_printf("aws:amz:%s:s3",
+	    conf->store.region);
 
-	rc = buf_puts(out, "sed 's/.*/user=\"&\"/'");
-	if (rc == 0)
-		rc = put_word(out, "", key);
-	if (rc == 0)
-		rc = buf_puts(out, " | curl -fsS --fail-early -K - -X DELETE "
-		    "-H x-amz-content-sha256:" EMPTY_SHA256);
-	if (rc == 0)
-		rc = put_word(out, "--aws-sigv4 ", scope);
-	if (rc == 0 && conf->store.proxy != NULL)
-		rc = put_word(out, "--proxy ", conf->store.proxy);
-	mem_free(scope);
-	mem_free(key);
-	return rc;
+	buf_puts(out, "sed 's/.*/user=\"&\"/'");
+	if (!put_word(out, "", key))
+		return false;
+	buf_puts(out, " | curl -fsS --fail-early -K - -X DELETE "
+	    "-H x-amz-content-sha256:" EMPTY_SHA256);
+	if (!put_word(out, "--aws-sigv4 ", scope))
+		return false;
+	return conf->store.proxy == NULL ||
+	    put_word(out, "--proxy ", conf->store.proxy);
+}
+
+static void
+close_tree(FTS **tree)
+{
+	if (*tree != NULL)
+		(void)fts_close(*tree);	/* It was only read. */
 }
 
 /* Appends a command that deletes the objects of a folder's files, if any. */
-static int
+static bool
 put_deletion(struct buf *out, const struct search *s, char *folder)
 {
-	const struct conf		*conf = s->doctor->conf;
-	const struct store_access	 store = { .url = conf->store.url };
-	char *const			 roots[] = { folder, NULL };
-	const size_t			 name_at = strlen(s->artifacts) + 1;
-	FTS				*tree;
-	const FTSENT			*file;
-	char				*url;
-	int				 rc = 0;
+	const struct conf *conf = s->doctor->conf;
+	const struct store_access store = { .url = conf->store.url };
+	const size_t name_at = strlen(s->artifacts) + 1;
+	SCOPED(close_tree) FTS *tree = fts_open((char *[]){ folder, NULL },
+	    FTS_PHYSICAL | FTS_NOCHDIR, NULL);
 
-	tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
 	if (tree == NULL)
-		return PO_EIO;
-	while (rc == 0 && (file = fts_read(tree)) != NULL) {
+		return false;
+	for (const FTSENT *file; (file = fts_read(tree)) != NULL;) {
 		if (file->fts_info == FTS_DNR || file->fts_info == FTS_NS)
-			rc = PO_EIO;
+			return false;
 		if (file->fts_info != FTS_F)
 			continue;
-		if (buf_left(out) == 0)
-			rc = put_curl(out, conf);
-		url = store_url(&store, file->fts_path + name_at);
-		if (rc == 0)
-			rc = put_word(out, "", url);
-		mem_free(url);
+		if (buf_left(out) == 0 && !put_curl(out, conf))
+			return false;
+
+		SCOPED_TEXT char *url = store_url(&store,
+		    file->fts_path + name_at);
+
+		if (!put_word(out, "", url))
+			return false;
 	}
-	(void)fts_close(tree);	/* It was only read. */
-	if (rc == 0 && buf_left(out) > 0)
-		rc = buf_puts(out, " && ");
-	return rc;
+	if (buf_left(out) > 0)
+		buf_puts(out, " && ");
+	return true;
+}
+
+static bool
+put_removal(struct buf *out, const struct search *s, char *folder)
+{
+	if (s->doctor->conf->store.url != NULL && !put_deletion(out, s, folder))
+		return false;
+	buf_puts(out, "rm -rf");
+	return put_word(out, "", folder) && buf_status(out) == 0;
 }
 
 static void
 report_folder(const struct search *s, const char *name)
 {
-	struct doctor	*d = s->doctor;
-	const int	 width = d->cli->width;
-	char		*folder = mem_printf("%s/%s", s->artifacts, name);
-	struct buf	 command;
-	int		 rc = folder != NULL ? 0 : PO_ENOMEM;
+	struct doctor *d = s->doctor;
+	const int width = d->cli->width;
+	SCOPED_TEXT char *folder = mem_printf("%s/%s", s->artifacts, name);
+	SCOPED_BUF struct buf command = { .max = TEXT_MAX };
+	const char *next = "run doctor as the service's user, who can read it";
 
-	buf_init(&command, TEXT_MAX);
-	if (rc == 0 && d->conf->store.url != NULL)
-		rc = put_deletion(&command, s, folder);
-	if (rc == 0)
-		rc = buf_puts(&command, "rm -rf");
-	if (rc == 0)
-		rc = put_word(&command, "", folder);
+	if (put_removal(&command, s, folder))
+		next = buf_text(&command);
 	/* A command that is wrapped cannot be pasted. */
 	d->cli->width = 0;
-	doctor_say(d, HEALTH_WARN, CHECK, rc == 0 ? buf_text(&command) :
-	    "run doctor as the service's user, who can read it", "%s/%s",
-	    s->artifacts, name);
+	doctor_say(d, HEALTH_WARN, CHECK, next, "%s", folder);
 	d->cli->width = width;
-	buf_done(&command);
-	mem_free(folder);
 }
 
 /* Asks the database about the collected names, and forgets them. */
 static int
 report_names(struct search *s)
 {
-	const char	*names = buf_text(&s->names);
-	PGresult	*res;
+	const char *names = buf_text(&s->names);
+	SCOPED_ROWS PGresult *res = doctor_ask(s->doctor, CHECK,
+	    sql_doctor_lost_files, 1, &names);
 
-	res = doctor_ask(s->doctor, CHECK, sql_doctor_lost_files, 1, &names);
 	if (res == NULL)
 		return PO_EIO;
 	for (int i = 0; i < PQntuples(res); i++, s->nlost++) {
@@ -167,28 +168,32 @@ report_names(struct search *s)
 		if (s->nlost < FOLDERS_SHOWN)
 			report_folder(s, db_text(res, i, "name"));
 	}
-	PQclear(res);
 	buf_reset(&s->names);
 	s->nnames = 0;
 	return 0;
 }
 
+/* Stops at a failure, which report_names() has reported. */
+static void
+report_entries(struct search *s, DIR *dir)
+{
+	for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+		if (!is_attempt(e->d_name))
+			continue;
+		if (buf_printf(&s->names, "%s%s", text_if(s->nnames > 0, ","),
+		    e->d_name) != 0)
+			return;
+		if (++s->nnames == NAMES_PER_QUERY && report_names(s) != 0)
+			return;
+	}
+	if (s->nnames > 0)
+		(void)report_names(s);
+}
+
 static void
 search_directory(struct search *s, DIR *dir)
 {
-	const struct dirent	*e;
-	int			 rc = 0;
-
-	while (rc == 0 && (e = readdir(dir)) != NULL) {
-		if (!is_attempt(e->d_name))
-			continue;
-		rc = buf_printf(&s->names, "%s%s", s->nnames > 0 ? "," : "",
-		    e->d_name);
-		if (rc == 0 && ++s->nnames == NAMES_PER_QUERY)
-			rc = report_names(s);
-	}
-	if (rc == 0 && s->nnames > 0)
-		(void)report_names(s);	/* It has reported its failure. */
+	report_entries(s, dir);
 	if (s->nlost > FOLDERS_SHOWN)
 		doctor_say(s->doctor, HEALTH_WARN, CHECK, "doctor names them "
 		    "once these are removed", "there are %zu more such folders",
@@ -199,30 +204,25 @@ search_directory(struct search *s, DIR *dir)
 static bool
 has_lost_commits(struct doctor *d)
 {
-	PGresult	*res = doctor_ask(d, CHECK, "SELECT FROM "
+	SCOPED_ROWS PGresult *res = doctor_ask(d, CHECK, "SELECT FROM "
 	    "payonce.incarnation WHERE why <> 'first' AND NOT EXISTS (SELECT "
 	    "FROM payonce.barrier) LIMIT 1", 0, NULL);
-	const bool	 has_lost = PQntuples(res) > 0;
 
-	PQclear(res);
-	return has_lost;
+	return PQntuples(res) > 0;
 }
 
 void
 doctor_lost_files(struct doctor *d)
 {
-	struct search	 s = { .doctor = d };
-	char		*artifacts;
-	DIR		*dir;
-
 	if (d->conf == NULL || !has_lost_commits(d))
 		return;
-	artifacts = mem_printf("%s/artifacts", d->conf->state_dir);
-	if (artifacts == NULL)
-		return;
-	s.artifacts = artifacts;
-	buf_init(&s.names, TEXT_MAX);
-	dir = opendir(artifacts);
+
+	SCOPED_TEXT char *artifacts = mem_printf("%s/artifacts",
+	    d->conf->state_dir);
+	struct search s = { .doctor = d, .artifacts = artifacts,
+	    .names.max = TEXT_MAX };
+	DIR *dir = opendir(artifacts);
+
 	if (dir != NULL) {
 		search_directory(&s, dir);
 		(void)closedir(dir);	/* It was only read. */
@@ -230,5 +230,4 @@ doctor_lost_files(struct doctor *d)
 		doctor_say(d, HEALTH_SKIP, CHECK, "run doctor as the service's "
 		    "user", "cannot read %s: %s", artifacts, strerror(errno));
 	buf_done(&s.names);
-	mem_free(artifacts);
 }

@@ -12,9 +12,10 @@
 #include "frontend/lib/report/report.h"
 #include "frontend/lib/vendors/models.h"
 #include "conf/conf.h"
-#include "common/mem.h"
+#include "common/choice.h"
 #include "provider/price/user_rates.h"
 #include "provider/price/retirement.h"
+#include "common/scope.h"
 #include "common/text.h"
 
 static const char	models_sql[] =
@@ -30,18 +31,18 @@ static const char	models_sql[] =
 static bool
 check_age(struct doctor *d, struct slice vendor)
 {
-	const time_t		 limit = time(NULL) - RENEWAL_DAYS * 86400L;
-	const struct slice	 name = pricelist_name(vendor);
-	const bool		 is_genai = slice_is(pricelist_attribute(vendor,
-				    "source"), "genai-prices");
-	struct slice		 rest = slice_of(d->conf->prices), block;
-	const char		*date, *other;
-	char			 oldest[11];
-	struct tm		 tm;
+	const time_t limit = time(NULL) - RENEWAL_DAYS * 86400L;
+	const struct slice name = pricelist_name(vendor);
+	const bool is_genai = slice_is(pricelist_attribute(vendor, "source"),
+	    "genai-prices");
+	const char *date = pricelist_attribute(vendor, "date").at;
+	struct slice rest = slice_of(d->conf->prices), block;
+	char oldest[11];
+	struct tm tm;
 
-	date = pricelist_attribute(vendor, "date").at;
 	while (pricelist_next(&rest, "vendor", &block)) {
-		other = pricelist_attribute(block, "date").at;
+		const char *other = pricelist_attribute(block, "date").at;
+
 		if (slice_equal(pricelist_name(block), name) &&
 		    is_genai && strncmp(other, date, 10) > 0)
 			date = other;
@@ -55,12 +56,16 @@ check_age(struct doctor *d, struct slice vendor)
 		    "that you have set date from %.10s", date);
 		return true;
 	}
-	doctor_say(d, HEALTH_WARN, "prices", slice_is(name, "fal") ?
-	    "payonce prices import fal" : !is_genai ? "compare `payonce "
-	    "prices` with the vendor's page, and set cost.rates" :
-	    "payonce prices import",
-	    "the price list for "
-	    "%.*s is stale: it dates from %.10s", (int)name.len, name.at, date);
+
+	const char *next = "payonce prices import";
+
+	if (slice_is(name, "fal"))
+		next = "payonce prices import fal";
+	else if (!is_genai)
+		next = "compare `payonce prices` with the vendor's page, and "
+		    "set cost.rates";
+	doctor_say(d, HEALTH_WARN, "prices", next, "the price list for %.*s is "
+	    "stale: it dates from %.10s", (int)name.len, name.at, date);
 	return true;
 }
 
@@ -82,37 +87,40 @@ check_end(struct doctor *d, const struct provider *p, const char *model)
 static void
 use_current_list(struct doctor *d)
 {
-	const char	*state = instance_chosen_state();
-	char		*text = pricefile_read_user(d->cli), *list = NULL;
+	const char *state = instance_chosen_state();
+	SCOPED_TEXT char *text = pricefile_read_user(d->cli);
 
-	if (text != NULL && state != NULL &&
-	    (list = pricefile_for_state(state, text)) != NULL)
+	if (text == NULL || state == NULL)
+		return;
+
+	SCOPED_TEXT char *list = pricefile_for_state(state, text);
+
+	if (list != NULL)
 		(void)models_use_prices(d->conf, list);
-	mem_free(list);
-	mem_free(text);
 }
 
 static void
 check_prices(struct doctor *d)
 {
-	const struct conf_provider	*p, *stale = NULL;
-	const char			*name, *model;
-	enum price_source		 source;
-	PGresult			*res;
-	struct slice			 vendor;
-	int				 i;
-
 	if (d->is_private && d->conf != NULL)
 		use_current_list(d);
+
 	/* A private instance has a kind for each API, used or not. */
-	res = doctor_ask(d, "prices", models_sql, 1,
-	    (const char *[]){ d->is_private ? "t" : "f" });
-	for (i = 0; i < PQntuples(res); i++) {
-		name = db_text(res, i, "provider");
-		model = PQgetvalue(res, i, PQfnumber(res, "model"));
-		p = d->conf != NULL ? conf_find_provider(d->conf, name) : NULL;
-		source = p ? provider_price_source(p->provider, model) :
-		    PRICE_NONE;
+	SCOPED_ROWS PGresult *res = doctor_ask(d, "prices", models_sql, 1,
+	    (const char *[]){ bool_param(d->is_private) });
+	const struct conf_provider *stale = NULL;
+
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *name = db_text(res, i, "provider");
+		const char *model = text_or_empty(db_text(res, i, "model"));
+		const struct conf_provider *p = NULL;
+		enum price_source source = PRICE_NONE;
+		struct slice vendor;
+
+		if (d->conf != NULL)
+			p = conf_find_provider(d->conf, name);
+		if (p != NULL)
+			source = provider_price_source(p->provider, model);
 		if (source == PRICE_NONE &&
 		    (p != NULL || db_i64(res, i, "unbilled", 0) > 0))
 			doctor_say(d, HEALTH_WARN, "prices", "payonce prices "
@@ -126,21 +134,22 @@ check_prices(struct doctor *d)
 		    check_age(d, vendor))
 			stale = p;
 	}
-	PQclear(res);
 }
 
 void
 doctor_money(struct doctor *d)
 {
-	PGresult	*res = doctor_ask(d, "budgets", "SELECT * FROM "
-			    "payonce.budget_note ORDER BY 1 DESC, 2", 0, NULL);
-	int		 i;
+	SCOPED_ROWS PGresult *res = doctor_ask(d, "budgets", "SELECT * FROM "
+	    "payonce.budget_note ORDER BY 1 DESC, 2", 0, NULL);
 
-	for (i = 0; i < PQntuples(res); i++)
-		doctor_say(d, HEALTH_WARN, "budgets", db_bool(res, i,
-		    "is_fault") ? "correct its `of`" : "set the kind's "
-		    "estimate to its most expensive request, or see cost.bound "
-		    "in provider.conf(5)", "%s", db_text(res, i, "note"));
-	PQclear(res);
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *next = "set the kind's estimate to its most "
+		    "expensive request, or see cost.bound in provider.conf(5)";
+
+		if (db_bool(res, i, "is_fault"))
+			next = "correct its `of`";
+		doctor_say(d, HEALTH_WARN, "budgets", next, "%s",
+		    db_text(res, i, "note"));
+	}
 	check_prices(d);
 }

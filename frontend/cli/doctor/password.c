@@ -11,8 +11,10 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 
 enum { TEXT_MAX = 1 << 20 };
 
@@ -39,16 +41,15 @@ void
 password_find_exposed(const char *conf_path, void (*found)(const char *, bool,
     void *), void *arg)
 {
-	char	*pattern = mem_printf("%s*", conf_path);
-	glob_t	 files = { 0 };
+	SCOPED_TEXT char *pattern = mem_printf("%s*", conf_path);
+	SCOPED(globfree) glob_t files = {};
 
-	if (pattern != NULL)
-		(void)glob(pattern, 0, NULL, &files);
+	(void)glob(pattern, 0, NULL, &files);
 	for (size_t i = 0; i < files.gl_pathc; i++) {
-		const char	*path = files.gl_pathv[i];
-		struct stat	 st;
-		char		*text = NULL;
-		size_t		 len = 0;
+		const char *path = files.gl_pathv[i];
+		struct stat st;
+		char *text = NULL;
+		size_t len = 0;
 
 		if (stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
 		    (st.st_mode & S_IROTH) != 0 &&
@@ -57,54 +58,49 @@ password_find_exposed(const char *conf_path, void (*found)(const char *, bool,
 			found(path, strcmp(path, conf_path) != 0, arg);
 		mem_free_secret(text, len);
 	}
-	globfree(&files);
-	mem_free(pattern);
 }
 
 static void
 put_escaped(struct buf *out, const char *text, const char *special)
 {
 	for (; *text != '\0'; text++)
-		(void)buf_printf(out, "%s%c", strchr(special, *text) != NULL ?
-		    "\\" : "", *text);
+		buf_printf(out, "%s%c",
+		    text_if(strchr(special, *text) != NULL, "\\"), *text);
 }
 
 static void
 put_option(struct buf *out, const char *name, const char *value)
 {
-	const char	*quote = *value == '\0' || strchr(value, ' ') != NULL ?
-			    "'" : "";
+	const char *quote = text_if(*value == '\0' ||
+	    strchr(value, ' ') != NULL, "'");
 
-	(void)buf_printf(out, "%s%s=%s", buf_left(out) > 0 ? " " : "", name,
+	buf_printf(out, "%s%s=%s", text_if(buf_left(out) > 0, " "), name,
 	    quote);
 	put_escaped(out, value, "'\\");
-	(void)buf_puts(out, quote);
+	buf_puts(out, quote);
 }
 
 char *
 password_split(const char *conninfo, const char *passfile, char **ret_content)
 {
-	PQconninfoOption	*all = PQconninfoParse(conninfo, NULL);
-	struct buf		 string, content;
+	PQconninfoOption *all = PQconninfoParse(conninfo, NULL);
+	SCOPED_BUF struct buf string = { .max = TEXT_MAX };
+	SCOPED_BUF struct buf content = { .max = TEXT_MAX };
 
-	buf_init(&string, TEXT_MAX);
-	buf_init(&content, TEXT_MAX);
 	for (PQconninfoOption *o = all; o != NULL && o->keyword != NULL; o++) {
 		if (o->val == NULL || strcmp(o->keyword, "passfile") == 0)
 			continue;
 		if (strcmp(o->keyword, "password") != 0)
 			put_option(&string, o->keyword, o->val);
 		else if (strncmp(o->val, "${", 2) != 0) {
-			(void)buf_puts(&content, "*:*:*:*:");
+			buf_puts(&content, "*:*:*:*:");
 			put_escaped(&content, o->val, ":\\");
-			(void)buf_putc(&content, '\n');
+			buf_putc(&content, '\n');
 		}
 	}
 	PQconninfoFree(all);
-	if (buf_left(&content) == 0) {
-		buf_done(&string);
+	if (buf_left(&content) == 0)
 		return NULL;
-	}
 	put_option(&string, "passfile", passfile);
 	*ret_content = buf_steal(&content, NULL);
 	return buf_steal(&string, NULL);

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/mem.h"
 #include "common/process/priv.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/cli/doctor/doctor.h"
 #include "frontend/lib/command/control.h"
@@ -21,27 +21,31 @@ may_execute(void *path)
 void
 doctor_programs(struct doctor *d)
 {
-	char	*answer = control_answer(d->conf->run_dir, CONTROL_CHECK);
-	char	*rest = answer, *line = strsep(&rest, "\n");
+	SCOPED_TEXT char *answer = control_answer(d->conf->run_dir,
+	    CONTROL_CHECK);
+	char *rest = answer, *line = strsep(&rest, "\n");
 
 	if (line != NULL && strcmp(line, CONTROL_OK) != 0)
 		rest = NULL;
 	for (size_t i = 0; i < d->conf->nkinds; i++) {
-		const struct conf_kind	*k = &d->conf->kinds[i];
-		int			 error;
+		const struct conf_kind *k = &d->conf->kinds[i];
 
-		if (k->command != NULL && !k->is_webhook &&
-		    (rest == NULL || strstr(rest, k->command[0]) == NULL) &&
-		    (error = priv_call(d->conf->user, may_execute,
-		    k->command[0])) > 0)
+		if (k->command == NULL || k->is_webhook)
+			continue;
+		/* The service's own report of it is printed below. */
+		if (rest != NULL && strstr(rest, k->command[0]) != NULL)
+			continue;
+
+		const int error = priv_call(d->conf->user, may_execute,
+		    k->command[0]);
+
+		if (error > 0)
 			doctor_say(d, HEALTH_FAIL, "program", "install it "
 			    "where the service's user may run it, or correct "
 			    "the path", "kind %s: %s: %s", k->name,
-			    k->command[0],
-			    strerror(error));
+			    k->command[0], strerror(error));
 	}
 	while ((line = strsep(&rest, "\n")) != NULL)
 		if (line[0] != '\0')
 			doctor_say(d, HEALTH_FAIL, "service", NULL, "%s", line);
-	mem_free(answer);
 }

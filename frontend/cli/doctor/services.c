@@ -12,6 +12,7 @@
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/mono.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/cli/doctor/doctor.h"
 #include "frontend/lib/command/control.h"
@@ -20,38 +21,45 @@
 /* payonced restarts a server within five seconds. */
 enum { LOGIN_MAX = 4096, PATIENCE_MS = 6000, PAUSE_MS = 200 };
 
-static bool
-check_login(struct doctor *d, const char *name, const char *role)
+/* Why the login does not work, or NULL.  The caller frees. */
+static char *
+try_login(const struct doctor *d, const char *text, const char *role)
 {
-	struct cli	 probe = { .db = NULL };
-	char		*path = mem_printf("%s/%s.login", d->conf->secrets_dir,
-			    name);
-	char		*text = NULL, *next = NULL, *why = NULL;
-	size_t		 len = 0;
+	SCOPED(db_close) struct cli probe = {
+	    .login = PQconninfoParse(text, NULL) };
+	SCOPED_TEXT char *next = NULL;
+	char *why = NULL;
 
-	if (path == NULL || fd_read_file(path, LOGIN_MAX, &text, &len) != 0) {
-		mem_free(path);
-		return true;
-	}
-	if ((probe.login = PQconninfoParse(text, NULL)) == NULL)
-		why = mem_strdup("expected user=NAME password=WORD");
-	else if (db_connect(&probe, d->conf->database, d->conf->user, &next,
+	if (probe.login == NULL)
+		return mem_strdup("expected user=NAME password=WORD");
+	if (db_connect(&probe, d->conf->database, d->conf->user, &next,
 	    &why) == 0 && db_count(&probe, "SELECT WHERE pg_has_role($1, "
 	    "'MEMBER')", 1, &role) == 0)
 		why = mem_printf("%s is not a member of %s", PQuser(probe.db),
 		    role);
-	const bool	 is_good = why == NULL;
-
-	if (!is_good)
-		doctor_say(d, HEALTH_FAIL, name, "correct that file or its "
-		    "role", "it cannot log in with %s: %s", path, why);
 	PQconninfoFree(probe.login);
-	db_close(&probe);
+	return why;
+}
+
+static bool
+check_login(struct doctor *d, const char *name, const char *role)
+{
+	SCOPED_TEXT char *path = mem_printf("%s/%s.login", d->conf->secrets_dir,
+	    name);
+	char *text = NULL;
+	size_t len = 0;
+
+	if (fd_read_file(path, LOGIN_MAX, &text, &len) != 0)
+		return true;
+
+	SCOPED_TEXT char *why = try_login(d, text, role);
+
 	mem_free_secret(text, len);
-	mem_free(path);
-	mem_free(next);
-	mem_free(why);
-	return is_good;
+	if (why == NULL)
+		return true;
+	doctor_say(d, HEALTH_FAIL, name, "correct that file or its role",
+	    "it cannot log in with %s: %s", path, why);
+	return false;
 }
 
 static size_t
@@ -66,11 +74,11 @@ discard(const char *data, size_t size, size_t count, void *arg)
 static long
 get_status(const char *listen)
 {
-	CURL	*curl = curl_easy_init();
-	char	*url = mem_printf("http://%s/readyz", listen);
-	long	 status = 0;
+	CURL *curl = curl_easy_init();
+	SCOPED_TEXT char *url = mem_printf("http://%s/readyz", listen);
+	long status = 0;
 
-	if (curl != NULL && url != NULL &&
+	if (curl != NULL &&
 	    curl_easy_setopt(curl, CURLOPT_URL, url) == CURLE_OK &&
 	    curl_easy_setopt(curl, CURLOPT_PROXY, "") == CURLE_OK &&
 	    curl_easy_setopt(curl, CURLOPT_TIMEOUT, 20L) == CURLE_OK &&
@@ -78,7 +86,6 @@ get_status(const char *listen)
 	    CURLE_OK && curl_easy_perform(curl) == CURLE_OK)
 		(void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
 	curl_easy_cleanup(curl);
-	mem_free(url);
 	return status;
 }
 
@@ -105,14 +112,14 @@ static void
 check_service(struct doctor *d, const char *name, const char *role,
     const char *listen)
 {
-	char	*alive;
-
 	if (listen == NULL || !check_login(d, name, role))
 		return;
-	alive = control_answer(d->conf->run_dir, CONTROL_HEALTH);
+
+	SCOPED_TEXT char *alive = control_answer(d->conf->run_dir,
+	    CONTROL_HEALTH);
+
 	if (alive != NULL)
 		check_response(d, name, listen);
-	mem_free(alive);
 }
 
 void

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/cli/doctor/doctor.h"
 #include "frontend/instance/instance.h"
@@ -16,8 +18,7 @@
 static void
 say(struct doctor *d, enum health h, const char *next, const struct lack *l)
 {
-	doctor_say(d, h, "system", next != NULL ? next : l->next, "%s",
-	    l->cause);
+	doctor_say(d, h, "system", text_or(next, l->next), "%s", l->cause);
 }
 
 /* A private instance has kinds only while a command buys. */
@@ -38,12 +39,12 @@ uses_system_certificates(const struct doctor *d)
 static void
 check_directory(struct doctor *d, const char *dir, bool is_private)
 {
-	const char	*next = is_private ? "move the state to a local Linux "
-			    "file system, and name it in XDG_STATE_HOME or "
-			    "--state" : "move state_dir to a local Linux file "
-			    "system";
-	struct lack	 l;
+	const char *next = "move state_dir to a local Linux file system";
+	struct lack l;
 
+	if (is_private)
+		next = "move the state to a local Linux file system, and name "
+		    "it in XDG_STATE_HOME or --state";
 	if (needs_other_directory(dir, &l))
 		say(d, HEALTH_FAIL, next, &l);
 	else if (lacks_local_disk(dir, &l))
@@ -68,20 +69,22 @@ check_libcurl(struct doctor *d)
 void
 doctor_system(struct doctor *d)
 {
-	const bool	 is_private = d->is_private || d->conf == NULL;
-	struct instance	 usual = { .state = NULL };
-	struct lack	 l;
+	const bool is_private = d->is_private || d->conf == NULL;
+	struct instance usual = {};
+	struct lack l;
 
 	if (d->cli->conninfo != NULL)
 		return;
 	if (lacks_proc(&l))
 		say(d, HEALTH_FAIL, NULL, &l);
-	if ((d->conf == NULL || d->conf->is_sandboxed) && lacks_seccomp(&l))
-		say(d, HEALTH_FAIL, is_private ? "use a build for this "
-		    "processor; or, to run without that protection, put "
-		    "sandbox = no into the file of --settings" : "use a build "
-		    "for this processor; or, to run without that protection, "
-		    "set sandbox = no in payonce.conf", &l);
+	if ((d->conf == NULL || d->conf->is_sandboxed) && lacks_seccomp(&l)) {
+		SCOPED_TEXT char *next = mem_printf("use a build for this "
+		    "processor; or, to run without that protection, %s",
+		    is_private ? "put sandbox = no into the file of "
+		    "--settings" : "set sandbox = no in payonce.conf");
+
+		say(d, HEALTH_FAIL, next, &l);
+	}
 	check_libcurl(d);
 	if (lacks_timer(&l))
 		say(d, HEALTH_FAIL, NULL, &l);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/scope.h"
 #include "frontend/cli/prices/merge.h"
 #include "provider/parts.h"
 #include "provider/price/pricing.h"
@@ -103,10 +104,11 @@ read_rates(struct slice entry, const char *const at[AXES], struct rates *ret)
 static double
 effective(const struct rates *r, const char *name)
 {
-	char	 text[DECIMAL_MAX];
+	char text[DECIMAL_MAX];
 
-	return rates_get(r, name, text) || tokens_rate(r, name, text) ?
-	    pricelist_number(text) : 0;
+	if (rates_get(r, name, text) || tokens_rate(r, name, text))
+		return pricelist_number(text);
+	return 0;
 }
 
 static bool
@@ -118,9 +120,19 @@ has_tier(const struct rates *r, const char *const at[AXES])
 static void
 put_rate(struct comparison *c, const struct rates *r, size_t i)
 {
-	c->is_incomplete |= buf_printf(&c->maxima, "%.*s=%.*s ",
-	    (int)r->names[i].len, r->names[i].at, (int)r->prices[i].len,
-	    r->prices[i].at) != 0;
+	buf_printf(&c->maxima, "%.*s=%.*s ", (int)r->names[i].len,
+	    r->names[i].at, (int)r->prices[i].len, r->prices[i].at);
+}
+
+/* How many units a price is for, by its last letter. */
+static double
+units_per_price(char suffix)
+{
+	if (suffix == 'M')
+		return 1e6;
+	if (suffix == 'K')
+		return 1e3;
+	return 1;
 }
 
 /* Appends the greater rates.  line is where their conditions begin. */
@@ -152,8 +164,8 @@ compare_rates(struct comparison *c, const char *const at[AXES], size_t line)
 		    (!has_tier(&new, at) && unit != 'M'))
 			continue;
 		put_rate(c, &old, i);
-		pricelist_format(effective(&new, name) * (unit == 'M' ? 1e6 :
-		    unit == 'K' ? 1e3 : 1), now);
+		pricelist_format(effective(&new, name) * units_per_price(unit),
+		    now);
 		if (c->decrease[0] == '\0')
 			(void)snprintf(c->decrease, sizeof(c->decrease), "%.*s"
 			    "%.32s=%.*s would be %s", conditions,
@@ -165,26 +177,33 @@ compare_rates(struct comparison *c, const char *const at[AXES], size_t line)
 static void
 compare_at(struct comparison *c, const char *const at[AXES])
 {
-	const size_t	 start = buf_left(&c->maxima);
-	size_t		 rates;
+	const size_t start = buf_left(&c->maxima);
 
-	c->is_incomplete |= buf_putc(&c->maxima, '\t') != 0;
+	buf_putc(&c->maxima, '\t');
 	for (enum axis axis = 0; axis < AXES; axis++)
-		c->is_incomplete |= at[axis][0] != '\0' &&
-		    buf_printf(&c->maxima, "%s=%s ", keys[axis], at[axis]) != 0;
-	if (c->is_incomplete)
+		if (at[axis][0] != '\0')
+			buf_printf(&c->maxima, "%s=%s ", keys[axis], at[axis]);
+	if (c->is_incomplete || buf_status(&c->maxima) != 0)
 		return;
-	rates = buf_left(&c->maxima);
+
+	const size_t rates = buf_left(&c->maxima);
+
 	compare_rates(c, at, start + 1);
 	if (buf_left(&c->maxima) == rates) {
 		buf_truncate(&c->maxima, start);
 		return;
 	}
 	buf_truncate(&c->maxima, buf_left(&c->maxima) - 1);
-	c->is_incomplete |= buf_putc(&c->maxima, '\n') != 0;
+	buf_putc(&c->maxima, '\n');
 }
 
-/* Compares an entry with the one in use for a name.  Free c->maxima. */
+static void
+comparison_done(struct comparison *c)
+{
+	buf_done(&c->maxima);
+}
+
+/* Compares an entry with the one in use for a name. */
 static void
 compare(const struct filter *f, struct slice name, struct slice entry,
     struct comparison *c)
@@ -215,6 +234,7 @@ compare(const struct filter *f, struct slice name, struct slice entry,
 		}
 		compare_at(c, at);
 	}
+	c->is_incomplete |= buf_status(&c->maxima) != 0;
 	if (c->old.at != NULL && c->decrease[0] == '\0' && (c->is_incomplete ||
 	    pricelist_formula_kind(c->old) > pricelist_formula_kind(c->new)))
 		(void)strlcpy(c->decrease, "its prices cannot be compared",
@@ -232,36 +252,33 @@ report(struct filter *f, struct slice name, const struct comparison *c)
 }
 
 /* Leaves out each alias that has a dearer entry of its own. */
-static int
+static void
 put_names(struct filter *f, const struct comparison *first)
 {
-	struct slice		 entry = first->new, name;
-	struct slice		 names = slice_line(&entry);
-	struct comparison	 c;
-	int			 rc = buf_puts(f->out, "model");
+	struct slice entry = first->new, name;
+	struct slice names = slice_line(&entry);
 
+	buf_puts(f->out, "model");
 	(void)slice_word(&names);
-	while (rc == 0 && (name = slice_word(&names)).len > 0) {
+	while ((name = slice_word(&names)).len > 0) {
+		SCOPED(comparison_done) struct comparison c = {};
+
 		compare(f, name, first->new, &c);
 		if (c.decrease[0] != '\0' && c.old.at != first->old.at)
 			report(f, name, &c);
 		else
-			rc = buf_printf(f->out, " %.*s", (int)name.len,
-			    name.at);
-		buf_done(&c.maxima);
+			buf_printf(f->out, " %.*s", (int)name.len, name.at);
 	}
-	return rc != 0 ? rc : buf_putc(f->out, '\n');
+	buf_putc(f->out, '\n');
 }
 
-static int
+static void
 filter_entry(struct filter *f, struct slice entry)
 {
-	const bool		 was_imported = prices_namesake(prices_namesake(
-				    f->imported, "vendor", f->block), "model",
-				    entry).at != NULL;
-	struct comparison	 c;
-	struct slice		 lines = entry;
-	int			 rc = 0;
+	const bool was_imported = prices_namesake(prices_namesake(f->imported,
+	    "vendor", f->block), "model", entry).at != NULL;
+	SCOPED(comparison_done) struct comparison c = {};
+	struct slice lines = entry;
 
 	compare(f, pricelist_name(entry), entry, &c);
 	if (c.decrease[0] != '\0')
@@ -271,49 +288,45 @@ filter_entry(struct filter *f, struct slice entry)
 		(void)slice_line(&lines);
 		if (c.decrease[0] != '\0')
 			lines = slice_of(buf_text(&c.maxima));
-		if ((rc = put_names(f, &c)) == 0)
-			rc = buf_put(f->out, lines.at, lines.len);
 	} else if (was_imported) {
 		/* Otherwise the merge would give an old entry today's date. */
 		lines = c.old;
 		(void)slice_line(&lines);
-		if ((rc = put_names(f, &c)) == 0)
-			rc = buf_put(f->out, lines.at, lines.len);
+	} else {
+		return;
 	}
-	buf_done(&c.maxima);
-	return rc;
+	put_names(f, &c);
+	buf_put(f->out, lines.at, lines.len);
 }
 
-static int
+static void
 filter_block(struct filter *f)
 {
-	const struct slice	 shipped = prices_namesake(slice_of(
-				    pricelist_shipped), "vendor", f->block);
-	const struct slice	 old = prices_namesake(f->imported, "vendor",
-				    f->block);
-	struct slice		 rest = f->block, entry = slice_line(&rest);
-	int			 rc = buf_printf(f->out, "%.*s\n",
-				    (int)entry.len, entry.at);
+	const struct slice shipped = prices_namesake(
+	    slice_of(pricelist_shipped), "vendor", f->block);
+	const struct slice old = prices_namesake(f->imported, "vendor",
+	    f->block);
+	struct slice rest = f->block, entry = slice_line(&rest);
 
+	buf_printf(f->out, "%.*s\n", (int)entry.len, entry.at);
 	/* The merge drops a repeated shipped entry, so corrections stay. */
-	while (rc == 0 && pricelist_next(&rest, "model", &entry))
+	while (buf_status(f->out) == 0 &&
+	    pricelist_next(&rest, "model", &entry))
 		if (prices_namesake(old, "model", entry).at != NULL ||
 		    !slice_equal(prices_namesake(shipped, "model", entry),
 		    entry))
-			rc = filter_entry(f, entry);
-	return rc;
+			filter_entry(f, entry);
 }
 
 int
 decreases_remove(struct slice imported, struct slice source, FILE *stream,
     struct buf *out, size_t *ret_count)
 {
-	struct filter	 f = { .imported = imported, .report = stream,
-			    .out = out };
-	int		 rc = 0;
+	struct filter f = { .imported = imported, .report = stream,
+	    .out = out };
 
-	while (rc == 0 && pricelist_next(&source, "vendor", &f.block))
-		rc = filter_block(&f);
+	while (pricelist_next(&source, "vendor", &f.block))
+		filter_block(&f);
 	*ret_count = f.count;
-	return rc;
+	return buf_status(out);
 }

@@ -4,9 +4,11 @@
 #include "frontend/cli/prices/import.h"
 
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/num.h"
 #include "provider/price/usage.h"
@@ -186,17 +188,17 @@ put_conditions(struct import *im, struct jtext entry, const char *tier,
 static void
 put_rates(struct import *im, struct jtext entry, const char *tier)
 {
-	const struct jtext	 prices = json_at(entry, "prices");
-	const struct unit	*u;
-	struct jtext		 v;
-	int64_t			 above, next;
-	int			 count;
+	const struct jtext prices = json_at(entry, "prices");
 
-	for (above = -1; above != INT64_MAX && im->rc == 0; above = next) {
+	for (int64_t above = -1, next; above != INT64_MAX && im->rc == 0;
+	    above = next) {
+		int count = 0;
+
 		next = INT64_MAX;
-		count = 0;
-		for (u = units; u->ours != NULL; u++) {
-			v = price_at(json_at(prices, u->theirs), above, &next);
+		for (const struct unit *u = units; u->ours != NULL; u++) {
+			const struct jtext v = price_at(json_at(prices,
+			    u->theirs), above, &next);
+
 			if (jtext_type(v) <= JTEXT_NULL)
 				continue;
 			if (count++ == 0)
@@ -299,9 +301,8 @@ fal_quantity(struct jtext unit)
 		{ "1000 character", "0.001*length:/text" }, { "videos", "1" },
 		{ "audios", "1" }, { "generation", "1" }, { "request", "1" }
 	};
-	size_t	 i;
 
-	for (i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+	for (size_t i = 0; i < countof(known); i++)
 		if (jtext_starts(unit, known[i][0]))
 			return known[i][1];
 	return NULL;
@@ -328,7 +329,7 @@ put_fal_rates(struct import *im, struct jtext price, struct slice shipped)
 	} else {
 		if (quantity != NULL)
 			put_price(im, &about, json_at(price, "unit_price"));
-		put(im, "%s\n", quantity != NULL ? quantity : "");
+		put(im, "%s\n", text_or_empty(quantity));
 	}
 }
 
@@ -363,13 +364,16 @@ put_fal(struct import *im, struct jtext price)
 void
 import_json(struct import *im, struct jtext json)
 {
-	const struct jtext	 fal = json_at(json, "prices");
-	const struct jtext	 wrapped = json_at(json, "providers");
-	struct jtext_iter	 it;
-	struct jtext		 v;
+	const struct jtext fal = json_at(json, "prices");
+	const struct jtext wrapped = json_at(json, "providers");
+	struct jtext_iter it;
+	struct jtext v;
 
-	jtext_iter_init(&it, fal.at != NULL ? fal : wrapped.at != NULL ?
-	    wrapped : json);
+	if (fal.at != NULL)
+		json = fal;
+	else if (wrapped.at != NULL)
+		json = wrapped;
+	jtext_iter_init(&it, json);
 	while (jtext_iter_next(&it, NULL, &v))
 		if (fal.at != NULL)
 			put_fal(im, v);

@@ -9,6 +9,7 @@
 
 #include "common/buf.h"
 #include "common/mem.h"
+#include "common/scope.h"
 
 void
 prices_print_entry(const char *prefix, struct slice entry)
@@ -22,13 +23,17 @@ prices_print_entry(const char *prefix, struct slice entry)
 }
 
 void
-prices_put_json(const char *before, struct slice s)
+prices_print_json(const struct prices_member *members)
 {
-	char	*text = s.at != NULL ? mem_strndup(s.at, s.len) : NULL;
+	for (const struct prices_member *m = members; m->name != NULL; m++) {
+		SCOPED_TEXT char *text = NULL;
 
-	(void)fputs(before, stdout);
-	json_put_text(text);
-	mem_free(text);
+		if (m->text.at != NULL)
+			text = mem_strndup(m->text.at, m->text.len);
+		(void)printf("%c\"%s\":", m == members ? '{' : ',', m->name);
+		json_put_text(text);
+	}
+	(void)puts("}");
 }
 
 struct slice
@@ -48,12 +53,10 @@ print_change(const struct cli *cli, struct slice vendor, struct slice before,
     struct slice after)
 {
 	if (cli->is_json) {
-		prices_put_json("{\"vendor\":", vendor);
-		prices_put_json(",\"model\":", pricelist_name(
-		    after.at != NULL ? after : before));
-		prices_put_json(",\"before\":", before);
-		prices_put_json(",\"after\":", after);
-		(void)puts("}");
+		prices_print_json((const struct prices_member[]){
+		    { "vendor", vendor }, { "model",
+		    pricelist_name(after.at != NULL ? after : before) },
+		    { "before", before }, { "after", after }, {} });
 		return;
 	}
 	prices_print_entry(before.at != NULL ? "changed at " : "new at ",
@@ -70,47 +73,49 @@ has_same_rates(struct slice a, struct slice b)
 	return slice_equal(a, b);
 }
 
-static int
+static void
 merge_vendor(const struct cli *cli, struct slice old, struct slice new,
     struct buf *out, size_t *changed)
 {
-	const struct slice	 shipped = prices_namesake(slice_of(
-				    pricelist_shipped), "vendor", new);
-	const bool		 is_fal = slice_is(pricelist_name(new), "fal");
-	struct slice		 rest = new, model, base, before;
-	int			 rc;
+	const struct slice shipped = prices_namesake(
+	    slice_of(pricelist_shipped), "vendor", new);
+	const bool is_fal = slice_is(pricelist_name(new), "fal");
+	struct slice rest = new, model = slice_line(&rest);
 
-	model = slice_line(&rest);
-	rc = buf_printf(out, "%.*s\n", (int)model.len, model.at);
-	while (rc == 0 && pricelist_next(&rest, "model", &model)) {
-		base = !is_fal ? prices_namesake(shipped, "model", model) :
-		    pricelist_shipped_entry("fal", pricelist_name(model));
-		if ((before = prices_namesake(old, "model", model)).at == NULL)
+	buf_printf(out, "%.*s\n", (int)model.len, model.at);
+	while (buf_status(out) == 0 && pricelist_next(&rest, "model", &model)) {
+		struct slice before = prices_namesake(old, "model", model);
+		struct slice base;
+
+		if (is_fal)
+			base = pricelist_shipped_entry("fal",
+			    pricelist_name(model));
+		else
+			base = prices_namesake(shipped, "model", model);
+		if (before.at == NULL)
 			before = base;
-		if (is_fal ? !has_same_rates(before, model) :
-		    !slice_equal(before, model)) {
+		if (!slice_equal(before, model) &&
+		    !(is_fal && has_same_rates(before, model))) {
 			print_change(cli, pricelist_name(new), before, model);
 			++*changed;
 		}
 		if (is_fal || !slice_equal(base, model))
-			rc = buf_put(out, model.at, model.len);
+			buf_put(out, model.at, model.len);
 	}
-	while (rc == 0 && pricelist_next(&old, "model", &model))
+	while (pricelist_next(&old, "model", &model))
 		if (prices_namesake(new, "model", model).at == NULL)
-			rc = buf_put(out, model.at, model.len);
-	return rc;
+			buf_put(out, model.at, model.len);
 }
 
 int
 prices_remove_fal(const struct cli *cli, const char *list, struct slice models,
     struct buf *out, size_t *ret_removed)
 {
-	struct slice	 rest = prices_namesake(slice_of(list), "vendor",
-			    slice_of("vendor fal")), entry;
-	int		 rc = 0;
+	struct slice rest = prices_namesake(slice_of(list), "vendor",
+	    slice_of("vendor fal")), entry;
 
 	*ret_removed = 0;
-	while (rc == 0 && pricelist_next(&rest, "model", &entry)) {
+	while (pricelist_next(&rest, "model", &entry)) {
 		if (prices_namesake(models, "model", entry).at == NULL)
 			continue;
 		/* A shipped model's price by output must not fall back. */
@@ -120,26 +125,26 @@ prices_remove_fal(const struct cli *cli, const char *list, struct slice models,
 			continue;
 		print_change(cli, slice_of("fal"), entry, (struct slice){ 0 });
 		++*ret_removed;
-		rc = buf_put(out, list, (size_t)(entry.at - list));
+		buf_put(out, list, (size_t)(entry.at - list));
 		list = entry.at + entry.len;
 	}
-	return rc != 0 ? rc : buf_puts(out, list);
+	buf_puts(out, list);
+	return buf_status(out);
 }
 
 int
 prices_merge(const struct cli *cli, struct slice old, struct slice new,
     struct buf *out, size_t *ret_changed)
 {
-	struct slice	 rest = new, vendor;
-	int		 rc;
+	struct slice rest = new, vendor;
 
 	*ret_changed = 0;
-	rc = buf_puts(out, "# Written by \"payonce prices\".\n");
-	while (rc == 0 && pricelist_next(&rest, "vendor", &vendor))
-		rc = merge_vendor(cli, prices_namesake(old, "vendor", vendor),
+	buf_puts(out, "# Written by \"payonce prices\".\n");
+	while (pricelist_next(&rest, "vendor", &vendor))
+		merge_vendor(cli, prices_namesake(old, "vendor", vendor),
 		    vendor, out, ret_changed);
-	while (rc == 0 && pricelist_next(&old, "vendor", &vendor))
+	while (pricelist_next(&old, "vendor", &vendor))
 		if (prices_namesake(new, "vendor", vendor).at == NULL)
-			rc = buf_put(out, vendor.at, vendor.len);
-	return rc;
+			buf_put(out, vendor.at, vendor.len);
+	return buf_status(out);
 }

@@ -15,8 +15,14 @@ int	prices_remove_fal(const struct cli *, const char *list,
 	    struct slice models, struct buf *out, size_t *ret_removed);
 /* Prints each line of an entry after a prefix. */
 void	prices_print_entry(const char *prefix, struct slice);
-/* Prints a slice as a JSON string, or null. */
-void	prices_put_json(const char *before, struct slice);
+
+struct prices_member {
+	const char	*name;		/* NULL ends a list */
+	struct slice	 text;		/* null if it is absent */
+};
+
+/* Prints the members as a JSON object in a line. */
+void	prices_print_json(const struct prices_member *);
 /* The block in text that has the same name as like. */
 struct slice	prices_namesake(struct slice text, const char *keyword,
 		    struct slice like);

@@ -3,27 +3,31 @@
  */
 #include "frontend/cli/setup/setup.h"
 
+#include <sys/param.h>
+
 #include <readpassphrase.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "provider/price/pricing.h"
 
-/* What a person types, NULL: nothing, or there is no terminal. */
+/* Prompts for a line.  NULL: nothing was typed, or there is no terminal. */
 const char *
 ask(struct setup *s, int i, int flags, const char *what, const char *hint)
 {
-	char	*prompt = mem_printf("%s (%s): ", what, hint);
+	SCOPED_TEXT char *prompt = mem_printf("%s (%s): ", what, hint);
 
-	if (isatty(STDIN_FILENO) != 1 || prompt == NULL ||
+	if (isatty(STDIN_FILENO) != 1 ||
 	    readpassphrase(prompt, s->typed[i], KEY_CAP, flags) == NULL)
 		s->typed[i][0] = '\0';
-	mem_free(prompt);
-	return s->typed[i][0] != '\0' ? s->typed[i] : NULL;
+	return text_filled_or(s->typed[i], NULL);
 }
 
 static bool
@@ -35,34 +39,30 @@ is_retired(const struct conf *conf, const char *provider)
 	return e.retired[0] != '\0';
 }
 
-/* The one that was named, else that of a kind, else a person says it. */
+/* Takes the provider that was named, else that of a kind, else asks. */
 int
 choose_provider(struct setup *s)
 {
-	const char	*names[PROVIDERS_MAX];
-	struct buf	 list;
-	size_t		 i, n;
+	const char *names[PROVIDERS_MAX];
+	const size_t n = MIN(s->conf->nproviders, countof(names));
+	SCOPED_BUF struct buf list = { .max = FILE_CAP };
 
 	s->is_vendor = s->provider != NULL;
-	for (i = 0; i < s->conf->nkinds && s->provider == NULL; i++)
+	for (size_t i = 0; i < s->conf->nkinds && s->provider == NULL; i++)
 		s->provider = s->conf->kinds[i].provider;
 	s->is_vendor = s->is_vendor || s->provider == NULL;
-	buf_init(&list, FILE_CAP);
-	for (n = 0; n < s->conf->nproviders && n < PROVIDERS_MAX; n++) {
-		names[n] = s->conf->providers[n].desc->name;
-		if (!is_retired(s->conf, names[n]))
-			(void)buf_printf(&list, "%s%s", buf_left(&list) > 0 ?
-			    ", " : "", names[n]);
+	for (size_t i = 0; i < n; i++) {
+		names[i] = s->conf->providers[i].desc->name;
+		if (!is_retired(s->conf, names[i]))
+			buf_printf(&list, "%s%s",
+			    text_if(buf_left(&list) > 0, ", "), names[i]);
 	}
 	if (s->provider == NULL)
 		s->provider = ask(s, 0, RPP_ECHO_ON, "provider",
 		    buf_text(&list));
 	if (s->provider == NULL)
-		(void)cli_usage(s->cli, "which provider? there are %s",
+		return cli_usage(s->cli, "which provider? there are %s",
 		    buf_text(&list));
-	buf_done(&list);
-	if (s->provider == NULL)
-		return EXIT_CODE_USAGE;
 	if (conf_find_provider(s->conf, s->provider) != NULL)
 		return 0;
 	return opts_unknown(s->cli, "provider", s->provider, names, n);
@@ -88,24 +88,25 @@ choose_vendor(struct setup *s)
 }
 
 /*
- * "project=my-project": a file's variable for what only the customer knows.  A
- * kind would be held at its first task.
+ * Refuses a provider with an unset variable, such as "project=my-project".
+ * Its kind would be held at its first task.
  */
 int
 check_vars(const struct setup *s)
 {
-	const char	*unset = example_unset_variable(s->conf, s->provider);
-	char		*next;
+	const char *unset = example_unset_variable(s->conf, s->provider);
 
 	if (unset == NULL)
 		return 0;
-	next = mem_printf("write yours into %s, as shown at the top of %s, "
-	    "then run the command again",
-	    s->path, desc_find(conf_find_provider(s->conf,
-	    s->provider)->desc, "vars")->file);
+
+	const struct desc *desc = conf_find_provider(s->conf,
+	    s->provider)->desc;
+	SCOPED_TEXT char *next = mem_printf("write yours into %s, as shown at "
+	    "the top of %s, then run the command again", s->path,
+	    desc_find(desc, "vars")->file);
+
 	cli_fail(s->cli, next, "%s needs values from you: %s", s->provider,
 	    unset);
-	mem_free(next);
 	return EXIT_CODE_USAGE;
 }
 
@@ -113,15 +114,12 @@ check_vars(const struct setup *s)
 int
 choose_kind(struct setup *s)
 {
-	const struct conf_kind	*k;
-	size_t			 i;
-
 	example_read(s->conf, s->provider, &s->example);
 	(void)strlcpy(s->kind, s->example.kind, sizeof(s->kind));
-	for (i = 0; i < s->conf->nkinds; i++) {
-		k = &s->conf->kinds[i];
-		if (k->provider != NULL && strcmp(k->provider,
-		    s->provider) == 0) {
+	for (size_t i = 0; i < s->conf->nkinds; i++) {
+		const struct conf_kind *k = &s->conf->kinds[i];
+
+		if (text_is_same(k->provider, s->provider)) {
 			(void)strlcpy(s->kind, k->name, sizeof(s->kind));
 			s->model = NULL;
 			return 0;
@@ -132,12 +130,12 @@ choose_kind(struct setup *s)
 		    "up all the same", s->provider, s->example.retired);
 	if (s->model == NULL)
 		s->model = s->example.model;
-	/* capitals, "VOICE-ID", stand for what only the customer knows */
+	/* Capitals, as in "VOICE-ID", stand for what only the user knows. */
 	if (strpbrk(s->model, "abcdefghijklmnopqrstuvwxyz") == NULL)
 		return cli_usage(s->cli, "%s needs --model: %s", s->provider,
-		    s->example.meaning[0] != '\0' ? s->example.meaning :
-		    "see the top of its file in providers.d");
-	/* another provider's kind may have that name */
+		    text_filled_or(s->example.meaning,
+		    "see the top of its file in providers.d"));
+	/* Another provider's kind may have that name. */
 	if (conf_find_kind(s->conf, s->kind) != NULL)
 		(void)strlcpy(s->kind, s->provider, sizeof(s->kind));
 	return 0;

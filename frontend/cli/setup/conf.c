@@ -14,17 +14,20 @@
 #include "common/buf.h"
 #include "frontend/instance/instance.h"
 #include "frontend/lib/command/statements.h"
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/process/priv.h"
+#include "common/scope.h"
 
 /* "kind image { provider = fal  model = "fal-ai/flux/dev" }"; or its name. */
 static char *
 kind_text(const struct setup *s)
 {
-	return s->model == NULL ? mem_printf("kind %s", s->kind) :
-	    mem_printf("kind %s { provider = %s  model = \"%s\"%s  "
+	if (s->model == NULL)
+		return mem_printf("kind %s", s->kind);
+	return mem_printf("kind %s { provider = %s  model = \"%s\"%s  "
 	    "concurrency = %d }", s->kind, s->provider, s->model,
 	    s->example.more, concurrency_of(s, s->provider));
 }
@@ -49,19 +52,16 @@ put_host(const struct setup *s, struct buf *text)
 static char *
 edit(const struct setup *s, const char *text)
 {
-	static const char	 key[] = "database";
-	bool			 is_moved = s->database != NULL &&
-				    strcmp(s->database, s->conf->database) != 0;
-	char			*kind;
-	struct buf		 b;
-	size_t			 n;
+	static const char key[] = "database";
+	const bool is_moved = s->database != NULL &&
+	    strcmp(s->database, s->conf->database) != 0;
+	struct buf b = { .max = FILE_CAP };
 
 	if (!is_moved && s->conf->user != NULL && s->model == NULL &&
 	    s->decision == NULL && buf_left(&s->siblings) == 0 &&
 	    !s->is_exposed)
 		return NULL;
-	buf_init(&b, FILE_CAP);
-	for (; *text != '\0'; text += n) {
+	for (size_t n; *text != '\0'; text += n) {
 		n = strcspn(text, "\n");
 		n += text[n] == '\n';
 		if ((is_moved || s->is_exposed) && password_is_in(text, n) &&
@@ -69,74 +69,88 @@ edit(const struct setup *s, const char *text)
 			continue;
 		if (is_moved && strncmp(text + strspn(text, " \t"), key,
 		    sizeof(key) - 1) == 0)
-			(void)buf_puts(&b, "# ");
-		(void)buf_printf(&b, "%.*s", (int)n, text);
+			buf_puts(&b, "# ");
+		buf_printf(&b, "%.*s", (int)n, text);
 	}
 	if (is_moved)
-		(void)buf_printf(&b, "\ndatabase = \"%s\"\n", s->database);
+		buf_printf(&b, "\ndatabase = \"%s\"\n", s->database);
 	if (s->conf->user == NULL)
-		(void)buf_printf(&b, "\nuser = \"%s\"\n", s->user);
-	if (s->model != NULL && (kind = kind_text(s)) != NULL) {
-		(void)buf_printf(&b, "\n%s\n", kind);
+		buf_printf(&b, "\nuser = \"%s\"\n", s->user);
+	if (s->model != NULL) {
+		SCOPED_TEXT char *kind = kind_text(s);
+
+		buf_printf(&b, "\n%s\n", kind);
 		put_host(s, &b);
-		mem_free(kind);
 	}
 	if (buf_left(&s->siblings) > 0)
-		(void)buf_printf(&b, "%s%s", s->model != NULL ? "" : "\n",
+		buf_printf(&b, "%s%s", text_if(s->model == NULL, "\n"),
 		    buf_text(&s->siblings));
 	if (s->decision != NULL)
-		(void)buf_printf(&b, "\n%s", s->decision);
+		buf_printf(&b, "\n%s", s->decision);
 	return buf_steal(&b, NULL);
+}
+
+/* The directory of payonce.conf.  The caller frees. */
+static char *
+conf_directory(const struct setup *s)
+{
+	return mem_strndup(s->path, (size_t)(strrchr(s->path, '/') - s->path));
+}
+
+/* An unused name for the old payonce.conf.  The caller frees. */
+static char *
+backup_path(const struct setup *s)
+{
+	for (long long number = time(NULL);; number++) {
+		SCOPED_TEXT char *path = mem_printf("%s.%lld", s->path, number);
+
+		if (access(path, F_OK) != 0)
+			return scope_take(&path);
+	}
 }
 
 /* The new file takes the place of the old one when it has proved to be good. */
 static int
-replace_conf(struct setup *s, const char *text)
+install_conf(struct setup *s, const char *new, const char *text)
 {
-	char		*new = mem_printf("%s.new", s->path), *error = NULL;
-	long long	 number = time(NULL);
-	char		*old = NULL;
-	char		*dir = mem_strndup(s->path, (size_t)(strrchr(s->path,
-			    '/') - s->path));
-	mode_t		 mask = umask(077);	/* there may be a password */
-	struct conf	*conf = NULL;
-	struct stat	 st;
-	int		 rc = EXIT_CODE_FAILED;
+	SCOPED_TEXT char *dir = conf_directory(s);
+	SCOPED_TEXT char *old = backup_path(s);
+	SCOPED_TEXT char *error = NULL;
+	SCOPED(conf_free) struct conf *conf = NULL;
+	struct stat st;
 
-	do {
-		mem_free(old);
-		old = mem_printf("%s.%lld", s->path, number++);
-	} while (old != NULL && access(old, F_OK) == 0);
-	if (new == NULL || old == NULL || dir == NULL || stat(s->path,
-	    &st) != 0 || fd_replace_file(dir, strrchr(new, '/') + 1,
-	    text) != 0 || chown(new, st.st_uid, st.st_gid) != 0 ||
+	if (stat(s->path, &st) != 0 ||
+	    fd_replace_file(dir, strrchr(new, '/') + 1, text) != 0 ||
+	    chown(new, st.st_uid, st.st_gid) != 0 ||
 	    chmod(new, st.st_mode & 0777) != 0)
-		(void)fail_errno(s, s->path);
-	else if (conf_load(new, &conf, &error) != 0)
+		return fail_errno(s, s->path);
+	if (conf_load(new, &conf, &error) != 0) {
 		cli_fail(s->cli, "write it by hand, see payonce.conf(5)",
 		    "%s is unchanged, because the edit would make it invalid:\n"
-		    "%s", s->path,
-		    error != NULL ? error : "out of memory");
-	else if (link(s->path, old) != 0 || rename(new, s->path) != 0)
-		(void)fail_errno(s, s->path);
-	else
-		rc = 0;
-	if (rc == 0) {
-		step(s, false, "conf", "%s: kind %s, concurrency %d; the old "
-		    "one is %s", s->path, s->kind,
-		    conf_find_kind(conf, s->kind)->concurrency, old);
-		conf_free(&s->conf);
-		s->conf = conf;
-		s->is_changed = true;
-	} else {
-		conf_free(&conf);
-		(void)unlink(new != NULL ? new : "");	/* or not there */
+		    "%s", s->path, text_or(error, "out of memory"));
+		return EXIT_CODE_FAILED;
 	}
+	if (link(s->path, old) != 0 || rename(new, s->path) != 0)
+		return fail_errno(s, s->path);
+	step(s, false, "conf", "%s: kind %s, concurrency %d; the old one is %s",
+	    s->path, s->kind, conf_find_kind(conf, s->kind)->concurrency, old);
+	conf_free(&s->conf);
+	s->conf = conf;
+	conf = NULL;
+	s->is_changed = true;
+	return 0;
+}
+
+static int
+replace_conf(struct setup *s, const char *text)
+{
+	SCOPED_TEXT char *new = mem_printf("%s.new", s->path);
+	const mode_t mask = umask(077);	/* There may be a password. */
+	const int rc = install_conf(s, new, text);
+
+	if (rc != 0)
+		(void)unlink(new);	/* It may not exist. */
 	(void)umask(mask);
-	mem_free(error);
-	mem_free(new);
-	mem_free(old);
-	mem_free(dir);
 	return rc;
 }
 
@@ -156,13 +170,13 @@ static int
 write_passfile(struct setup *s, const char *dir, const char *path,
     const char *content)
 {
-	const mode_t	 mask = umask(077);
-	char		*old = NULL;
-	const bool	 is_there = fd_read_file(path, FILE_CAP, &old, NULL) ==
-			    0 && strcmp(old, content) == 0;
-	uid_t		 uid;
-	gid_t		 gid;
-	int		 rc = 0;
+	const mode_t mask = umask(077);
+	SCOPED_TEXT char *old = NULL;
+	const bool is_there = fd_read_file(path, FILE_CAP, &old, NULL) == 0 &&
+	    strcmp(old, content) == 0;
+	uid_t uid;
+	gid_t gid;
+	int rc = 0;
 
 	if (!s->is_dry && ((!is_there && fd_replace_file(dir, PASSFILE,
 	    content) != 0) || priv_find(s->user, &uid, &gid) != 0 ||
@@ -172,7 +186,6 @@ write_passfile(struct setup *s, const char *dir, const char *path,
 		step(s, is_there, "password", "%s, which only %s may read",
 		    path, s->user);
 	(void)umask(mask);
-	mem_free(old);
 	return rc;
 }
 
@@ -180,49 +193,43 @@ write_passfile(struct setup *s, const char *dir, const char *path,
 static int
 move_password(struct setup *s)
 {
-	char	*dir = mem_strndup(s->path, (size_t)(strrchr(s->path, '/') -
-		    s->path));
-	char	*path = dir != NULL ? mem_printf("%s/" PASSFILE, dir) : NULL;
-	char	*content = NULL;
-	int	 rc = path != NULL ? 0 : EXIT_CODE_FAILED;
+	SCOPED_TEXT char *dir = conf_directory(s);
+	SCOPED_TEXT char *path = mem_printf("%s/" PASSFILE, dir);
+	SCOPED_TEXT char *content = NULL;
 
 	password_find_exposed(s->path, protect, s);
-	if (rc == 0 && (s->database != NULL || s->is_exposed))
-		s->moved = password_split(s->database != NULL ? s->database :
-		    s->conf->database, path, &content);
-	if (content != NULL && s->moved != NULL) {
-		rc = write_passfile(s, dir, path, content);
-		s->database = s->is_dry ? s->database : s->moved;
-	}
-	mem_free(content);
-	mem_free(path);
-	mem_free(dir);
-	return rc;
+	if (s->database == NULL && !s->is_exposed)
+		return 0;
+	s->moved = password_split(text_or(s->database, s->conf->database), path,
+	    &content);
+	if (s->moved == NULL)
+		return 0;
+	if (!s->is_dry)
+		s->database = s->moved;
+	return write_passfile(s, dir, path, content);
 }
 
 int
 configure(struct setup *s)
 {
-	char	*old = NULL, *text, *kind;
-	int	 rc = 0;
+	SCOPED_TEXT char *old = NULL;
+	int rc = move_password(s);
 
-	if ((rc = move_password(s)) != 0)
+	if (rc != 0)
 		return rc;
 	if (fd_read_file(s->path, FILE_CAP, &old, NULL) != 0)
 		return fail_errno(s, s->path);
-	text = edit(s, old);
-	kind = kind_text(s);
+
+	SCOPED_TEXT char *text = edit(s, old);
+	SCOPED_TEXT char *kind = kind_text(s);
+
 	if (text == NULL || s->is_dry)
-		step(s, text == NULL, "conf", "%s: %s", s->path, kind != NULL ?
-		    kind : s->kind);
+		step(s, text == NULL, "conf", "%s: %s", s->path, kind);
 	else
 		rc = replace_conf(s, text);
 	if (!s->is_dry)
 		password_find_exposed(s->path, protect, s);
 	if (rc == 0)
 		say_siblings(s);
-	mem_free(kind);
-	mem_free(old);
-	mem_free(text);
 	return rc;
 }

@@ -5,9 +5,11 @@
 
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/statedir/installation.h"
 #include "frontend/cli/doctor/password.h"
 #include "sql/connect.h"
@@ -33,55 +35,60 @@ static const char	owner_sql[] =
 static const char *
 string_of(const struct setup *s)
 {
-	return s->database != NULL ? s->database : s->conf->database;
+	return text_or(s->database, s->conf->database);
 }
 
 /*
- * As that user, or NULL: as root.  Login and database are those of the string
- * where NULL.
+ * Connects as that user of the system, or as root if it is NULL.  A login or a
+ * database that is NULL comes from the connection string.
  */
 static void
 connect_to(const struct setup *s, const char *user, const char *login,
     const char *database)
 {
-	static const char *const	 keys[] = { "dbname", "user", "dbname",
-		    NULL };
-	const char	*values[] = { string_of(s), login, database, NULL };
+	static const char *const keys[] = { "dbname", "user", "dbname", NULL };
+	const char *values[] = { string_of(s), login, database, NULL };
 
 	PQfinish(s->cli->db);
-	s->cli->db = user != NULL ? db_connect_as(user, keys, values) :
-	    connect_database(keys, values);
+	if (user != NULL)
+		s->cli->db = db_connect_as(user, keys, values);
+	else
+		s->cli->db = connect_database(keys, values);
 }
 
-/* The answer is one row with a true "ready". */
+/* Whether the query returns one row, with a true column "ready". */
 static bool
-is_so(struct cli *cli, const char *sql, const char *param)
+is_true(struct cli *cli, const char *sql, const char *param)
 {
-	PGresult	*res = db_try(cli, sql, 1, &param);
-	bool		 is = PQresultStatus(res) == PGRES_TUPLES_OK &&
-			    PQntuples(res) == 1 && db_bool(res, 0, "ready");
+	SCOPED_ROWS PGresult *res = db_try(cli, sql, 1, &param);
 
-	PQclear(res);
-	return is;
+	return PQresultStatus(res) == PGRES_TUPLES_OK && PQntuples(res) == 1 &&
+	    db_bool(res, 0, "ready");
 }
 
 /* The service's own login finds all that it needs; else s->why may say more. */
 bool
 service_can(struct setup *s)
 {
-	const PGconn	*db;
-
 	connect_to(s, s->user, NULL, NULL);
-	db = s->cli->db;
+
+	const PGconn *db = s->cli->db;
+
 	mem_free(s->login);
 	mem_free(s->name);
 	mem_free(s->why);
-	/* without that user, in a dry run, there is no connection to ask */
-	s->login = mem_strdup(db != NULL ? PQuser(db) : s->user);
-	s->name = mem_strdup(db != NULL ? PQdb(db) : "payonce");
-	s->why = term_clean(db != NULL ? PQerrorMessage(db) : "");
-	return PQstatus(db) == CONNECTION_OK && is_so(s->cli, ready_sql,
-	    s->version);
+	/* In a dry run the user may not exist, and then nothing connects. */
+	if (db == NULL) {
+		s->login = mem_strdup(s->user);
+		s->name = mem_strdup("payonce");
+		s->why = mem_strdup("");
+		return false;
+	}
+	s->login = mem_strdup(PQuser(db));
+	s->name = mem_strdup(PQdb(db));
+	s->why = term_clean(PQerrorMessage(db));
+	return PQstatus(db) == CONNECTION_OK &&
+	    is_true(s->cli, ready_sql, s->version);
 }
 
 /* A string's password or passfile may be readable only by root. */
@@ -94,7 +101,8 @@ has_installation(struct setup *s, const char *id)
 	connect_to(s, s->user, NULL, NULL);
 	if (PQstatus(s->cli->db) != CONNECTION_OK)
 		connect_to(s, NULL, NULL, NULL);
-	return PQstatus(s->cli->db) == CONNECTION_OK && is_so(s->cli, sql, id);
+	return PQstatus(s->cli->db) == CONNECTION_OK &&
+	    is_true(s->cli, sql, id);
 }
 
 /* False if the configured database cannot be asked. */
@@ -104,26 +112,24 @@ has_no_tasks(const struct setup *s)
 	const struct setup	 old = { .cli = s->cli, .conf = s->conf };
 
 	connect_to(&old, s->user, NULL, NULL);
-	return PQstatus(s->cli->db) == CONNECTION_OK && is_so(s->cli, "SELECT "
-	    "NOT EXISTS (SELECT FROM payonce.generation_task LIMIT $1) AS "
-	    "ready", "1");
+	return PQstatus(s->cli->db) == CONNECTION_OK && is_true(s->cli,
+	    "SELECT NOT EXISTS (SELECT FROM payonce.generation_task LIMIT $1) "
+	    "AS ready", "1");
 }
 
 /* It is not wrapped, so that it can be pasted.  A password is never shown. */
 static void
 print_return(const struct setup *s)
 {
-	char	*command = advice_command(s->cli);
-	char	*line = mem_printf("database = \"%s\"", s->conf->database);
-	char	*quoted = words_quote(s->conf->database);
+	SCOPED_TEXT char *command = advice_command(s->cli);
+	SCOPED_TEXT char *line = mem_printf("database = \"%s\"",
+	    s->conf->database);
+	SCOPED_TEXT char *quoted = words_quote(s->conf->database);
 
-	if (command != NULL && line != NULL && quoted != NULL &&
+	if (command != NULL && quoted != NULL &&
 	    !password_is_in(line, strlen(line)))
 		(void)printf("      to return to it: %s setup %s --database "
 		    "%s\n", command, s->provider, quoted);
-	mem_free(command);
-	mem_free(line);
-	mem_free(quoted);
 }
 
 void
@@ -150,21 +156,20 @@ warn_of_move(struct setup *s)
 static int
 execute(struct setup *s, const char *verb, const char *name, const char *rest)
 {
-	char		*quoted = PQescapeIdentifier(s->cli->db, name,
-			    strlen(name));
-	char		*sql = quoted == NULL ? NULL : mem_printf("%s %s %s",
-			    verb, quoted, rest);
-	PGresult	*res = sql == NULL ? NULL : PQexec(s->cli->db, sql);
-	int		 rc = 0;
+	char *quoted = PQescapeIdentifier(s->cli->db, name, strlen(name));
+	SCOPED_ROWS PGresult *res = NULL;
 
-	if (PQresultStatus(res) != PGRES_COMMAND_OK) {
-		db_explain(s->cli, res);
-		rc = EXIT_CODE_FAILED;
+	if (quoted != NULL) {
+		SCOPED_TEXT char *sql = mem_printf("%s %s %s", verb, quoted,
+		    rest);
+
+		PQfreemem(quoted);
+		res = PQexec(s->cli->db, sql);
 	}
-	PQclear(res);
-	mem_free(sql);
-	PQfreemem(quoted);
-	return rc;
+	if (PQresultStatus(res) == PGRES_COMMAND_OK)
+		return 0;
+	db_explain(s->cli, res);
+	return EXIT_CODE_FAILED;
 }
 
 /*
@@ -175,29 +180,30 @@ execute(struct setup *s, const char *verb, const char *name, const char *rest)
 static int
 administer(struct setup *s, const char *database)
 {
-	char	*next, *why;
+	SCOPED_TEXT char *next = NULL;
 
 	connect_to(s, ADMIN, ADMIN, database);
 	if (PQstatus(s->cli->db) == CONNECTION_OK)
 		return 0;
 	if (s->is_elsewhere) {
-		next = s->why[0] != '\0' ? db_remedy(string_of(s), NULL,
-		    s->why) : mem_strdup("name the login that owns it");
+		if (s->why[0] != '\0')
+			next = db_remedy(string_of(s), NULL, s->why);
+		else
+			next = mem_strdup("name the login that owns it");
 		cli_fail(s->cli, next, "%s cannot create the schema in the "
-		    "database %s: %s", s->login, s->name, s->why[0] != '\0' ?
-		    s->why : "it is not the owner");
-		mem_free(next);
+		    "database %s: %s", s->login, s->name,
+		    text_filled_or(s->why, "it is not the owner"));
 		return EXIT_CODE_FAILED;
 	}
-	why = term_clean(s->cli->db == NULL ? "this machine has no user " ADMIN
-	    : PQerrorMessage(s->cli->db));
+
+	SCOPED_TEXT char *why = term_clean(s->cli->db == NULL ?
+	    "this machine has no user " ADMIN : PQerrorMessage(s->cli->db));
+
 	next = mem_printf("%s.  setup creates databases only on a local "
 	    "PostgreSQL server (apt-get install postgresql); elsewhere "
 	    "--database names a login that owns one", remedy_connect(why));
 	cli_fail(s->cli, next, "no connection to the database %s as " ADMIN
-	    ": %s", database, why != NULL ? why : "out of memory");
-	mem_free(next);
-	mem_free(why);
+	    ": %s", database, why);
 	return EXIT_CODE_FAILED;
 }
 
@@ -217,35 +223,35 @@ login_owns(struct setup *s)
 	mem_free(s->why);
 	s->why = term_clean(PQerrorMessage(db));
 	return PQstatus(db) == CONNECTION_OK && strcmp(PQuser(db), "root") !=
-	    0 && is_so(s->cli, owner_sql, PQdb(db));
+	    0 && is_true(s->cli, owner_sql, PQdb(db));
 }
 
 static int
 make_schema(struct setup *s)
 {
-	int	 applied = 0, rc = 0;
-	char	*error = NULL;
+	SCOPED_TEXT char *error = NULL;
+	int applied = 0, rc = 0;
 
 	if (s->is_dry)
-		applied = !is_so(s->cli, ready_sql, s->version);
+		applied = !is_true(s->cli, ready_sql, s->version);
 	else
 		rc = migrate_run(s->cli->db, &applied, &error);
-	if (rc == 0)
-		step(s, applied == 0, "schema", "version %s", s->version);
-	else
+	if (rc != 0) {
 		cli_fail(s->cli, remedy_migrate(rc, error), "%s: %s", s->name,
-		    error != NULL ? error : po_strerror(rc));
-	if (rc == 0 && !s->is_dry && remedy_upgrade(applied) != NULL)
+		    text_or(error, po_strerror(rc)));
+		return EXIT_CODE_FAILED;
+	}
+	step(s, applied == 0, "schema", "version %s", s->version);
+	if (!s->is_dry && remedy_upgrade(applied) != NULL)
 		cli_fail(s->cli, NULL, "warning: %s", remedy_upgrade(applied));
-	mem_free(error);
-	return rc == 0 ? 0 : EXIT_CODE_FAILED;
+	return 0;
 }
 
 static int
 make_login(struct setup *s)
 {
 	const char	*login = s->login;
-	bool		 is_right = is_so(s->cli, login_sql, login);
+	bool		 is_right = is_true(s->cli, login_sql, login);
 
 	if (!is_right && !s->is_dry) {
 		if (db_count(s->cli, "SELECT FROM pg_roles WHERE rolname = $1",
@@ -264,33 +270,39 @@ make_login(struct setup *s)
 static int
 make_all(struct setup *s)
 {
-	const char	*name = s->name;
-	bool		 is_there;
+	const char *name = s->name;
 
 	if (administer(s, ADMIN) != 0)
 		return EXIT_CODE_FAILED;
-	is_there = db_count(s->cli, "SELECT FROM pg_database WHERE datname = "
-	    "$1", 1, &name) == 1;
+
+	const bool is_there = db_count(s->cli, "SELECT FROM pg_database WHERE "
+	    "datname = $1", 1, &name) == 1;
+
 	if (!is_there && !s->is_dry && execute(s, "CREATE DATABASE", name,
 	    "TEMPLATE template0 ENCODING 'UTF8'") != 0)
 		return EXIT_CODE_FAILED;
 	step(s, is_there, "database", "%s", name);
-	return ((is_there || !s->is_dry) && administer(s, name) != 0) ||
-	    make_schema(s) != 0 || make_login(s) != 0 ? EXIT_CODE_FAILED : 0;
+	if ((is_there || !s->is_dry) && administer(s, name) != 0)
+		return EXIT_CODE_FAILED;
+	if (make_schema(s) != 0)
+		return EXIT_CODE_FAILED;
+	return make_login(s);
 }
 
 int
 make_database(struct setup *s)
 {
-	char	*next;
-
 	if (service_can(s)) {
 		step(s, true, "database", "%s, schema version %s, login %s",
 		    s->name, s->version, s->login);
 		return 0;
 	}
-	if ((login_owns(s) ? make_schema(s) : make_all(s)) != 0)
+	if (login_owns(s)) {
+		if (make_schema(s) != 0)
+			return EXIT_CODE_FAILED;
+	} else if (make_all(s) != 0) {
 		return EXIT_CODE_FAILED;
+	}
 	if (s->is_dry ||
 	    logins_make(s->cli, string_of(s), s->conf->secrets_dir))
 		step(s, false, "login", "one for the gateway, one for the "
@@ -301,9 +313,10 @@ make_database(struct setup *s)
 		    "here: gateway and console will use that of payonced");
 	if (s->is_dry || service_can(s))
 		return 0;
-	next = db_remedy(string_of(s), s->user, s->why);
+
+	SCOPED_TEXT char *next = db_remedy(string_of(s), s->user, s->why);
+
 	cli_fail(s->cli, next, "everything exists, but user %s cannot use the "
 	    "database %s: %s", s->user, s->name, s->why);
-	mem_free(next);
 	return EXIT_CODE_FAILED;
 }

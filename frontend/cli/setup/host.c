@@ -14,10 +14,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/process/priv.h"
+#include "common/scope.h"
 #include "frontend/lib/command/control.h"
 
 int
@@ -31,8 +33,8 @@ fail_errno(const struct setup *s, const char *what)
 int
 call(const struct setup *s, const char *const *argv)
 {
-	int	 status = 0;
-	pid_t	 pid;
+	int status = 0;
+	pid_t pid;
 
 	(void)fflush(stdout);
 	if ((pid = fork()) == 0) {
@@ -42,9 +44,11 @@ call(const struct setup *s, const char *const *argv)
 		cli_fail(s->cli, NULL, "%s: %s", argv[0], strerror(errno));
 		_exit(EXIT_CODE_FATAL);
 	}
-	while (pid != -1 && waitpid(pid, &status, 0) == -1 && errno == EINTR)
+	if (pid == -1)
+		return -1;
+	while (waitpid(pid, &status, 0) == -1 && errno == EINTR)
 		continue;
-	return pid != -1 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+	return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
 static int
@@ -56,17 +60,15 @@ run(const struct setup *s, const char *const *argv)
 	return EXIT_CODE_FAILED;
 }
 
-
 int
 make_user(struct setup *s)
 {
-	const char *const	 argv[] = { "adduser", "--system", "--group",
-		    "--quiet", "--no-create-home", "--home", "/nonexistent",
-		    s->user, NULL };
-	const struct passwd	*pw = getpwnam(s->user);
-	const struct group	*group = pw != NULL ? getgrgid(pw->pw_gid) :
-				    NULL;
-	bool			 is_there = pw != NULL;
+	const char *const argv[] = { "adduser", "--system", "--group",
+	    "--quiet", "--no-create-home", "--home", "/nonexistent", s->user,
+	    NULL };
+	const struct passwd *pw = getpwnam(s->user);
+	const bool is_there = pw != NULL;
+	const struct group *group = is_there ? getgrgid(pw->pw_gid) : NULL;
 
 	if (group != NULL && strcmp(group->gr_name, "nogroup") == 0) {
 		cli_fail(s->cli, "addgroup --system NAME, usermod -g NAME "
@@ -77,8 +79,8 @@ make_user(struct setup *s)
 	}
 	if (!is_there && !s->is_dry && run(s, argv) != 0)
 		return EXIT_CODE_FAILED;
-	step(s, is_there, "user", "%s%s", s->user, is_there ? "" :
-	    ", with a group of its own");
+	step(s, is_there, "user", "%s%s", s->user,
+	    text_if(!is_there, ", with a group of its own"));
 	return 0;
 }
 
@@ -127,47 +129,39 @@ init_has_script(void)
 static int
 start(struct setup *s)
 {
-	static const char *const	 systemd[] = { "systemctl", "enable",
-		    "--now", "payonce", NULL };
-	static const char *const	 boot[] = { "update-rc.d", "payonce",
-		    "defaults", NULL };
-	/* a package installs it as one that does not start */
-	static const char *const	 enable[] = { "update-rc.d", "payonce",
-		    "enable", NULL };
-	const char			*init[] = { NULL, "start", NULL };
-	bool				 is_installed = strcmp(s->path,
-					    INSTALLED) == 0;
-	char				*script;
-	int				 rc;
+	const bool is_installed = strcmp(s->path, INSTALLED) == 0;
 
 	if (is_installed && has_systemd())
-		return run(s, systemd);
-	script = mem_printf("%.*s/../init.d/payonce", (int)(strrchr(s->path,
-	    '/') - s->path), s->path);
-	if (script == NULL || setenv("PAYONCE_CONF", s->path, 1) != 0)
+		return run(s, (const char *[]){ "systemctl", "enable", "--now",
+		    "payonce", NULL });
+
+	SCOPED_TEXT char *script = mem_printf("%.*s/../init.d/payonce",
+	    (int)(strrchr(s->path, '/') - s->path), s->path);
+
+	if (setenv("PAYONCE_CONF", s->path, 1) != 0)
 		return fail_errno(s, s->path);
-	init[0] = script;
-	rc = run(s, init);
-	if (rc == 0 && is_installed && init_has_script()) {
-		rc = run(s, boot);
-		if (rc == 0)
-			rc = run(s, enable);
-	}
-	mem_free(script);
-	return rc;
+	if (run(s, (const char *[]){ script, "start", NULL }) != 0)
+		return EXIT_CODE_FAILED;
+	if (!is_installed || !init_has_script())
+		return 0;
+	if (run(s, (const char *[]){ "update-rc.d", "payonce", "defaults",
+	    NULL }) != 0)
+		return EXIT_CODE_FAILED;
+	/* A package installs the script as one that does not start. */
+	return run(s, (const char *[]){ "update-rc.d", "payonce", "enable",
+	    NULL });
 }
 
 /* The payonced of this configuration answers, and with that state. */
 static bool
 is_in(const struct setup *s, const char *state)
 {
-	char	*text = control_answer(s->conf->run_dir, CONTROL_STATE);
-	bool	 is = text != NULL && strncmp(text, CONTROL_OK "\n",
-		    sizeof(CONTROL_OK)) == 0 && strncmp(text +
-		    sizeof(CONTROL_OK), state, strlen(state)) == 0;
+	SCOPED_TEXT char *text = control_answer(s->conf->run_dir,
+	    CONTROL_STATE);
 
-	mem_free(text);
-	return is;
+	return text != NULL &&
+	    strncmp(text, CONTROL_OK "\n", sizeof(CONTROL_OK)) == 0 &&
+	    strncmp(text + sizeof(CONTROL_OK), state, strlen(state)) == 0;
 }
 
 static void
@@ -182,24 +176,32 @@ advise_boot(const struct setup *s)
 	    "payonce defaults\n", PAYONCE_INITDIR "/payonce");
 }
 
-int
-serve(struct setup *s)
+static int
+start_or_reload(struct setup *s)
 {
-	bool	 is_right = !s->is_changed && is_in(s, "ready");
-	int	 left = is_right || s->is_dry ? 0 : READY_MS / ASK_MS, rc;
-
-	if (left > 0 && is_in(s, ""))
+	if (is_in(s, ""))
 		mem_free(control_answer(s->conf->run_dir, CONTROL_RELOAD));
-	else if (left > 0 && (rc = start(s)) != 0)
-		return rc;
-	for (; left > 0 && !is_in(s, "ready"); left--)
+	else if (start(s) != 0)
+		return EXIT_CODE_FAILED;
+	for (int left = READY_MS / ASK_MS; !is_in(s, "ready"); left--) {
 		if (left == 1) {
 			cli_fail(s->cli, "read its log (journalctl -u payonce, "
 			    "or the system log), and run `payonce doctor`",
 			    "payonced was started and is not ready");
 			return EXIT_CODE_FAILED;
-		} else
-			(void)poll(NULL, 0, ASK_MS);
+		}
+		(void)poll(NULL, 0, ASK_MS);
+	}
+	return 0;
+}
+
+int
+serve(struct setup *s)
+{
+	const bool is_right = !s->is_changed && is_in(s, "ready");
+
+	if (!is_right && !s->is_dry && start_or_reload(s) != 0)
+		return EXIT_CODE_FAILED;
 	step(s, is_right, "service", "payonced is ready");
 	advise_boot(s);
 	return 0;

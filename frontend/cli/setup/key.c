@@ -13,53 +13,69 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/process/priv.h"
 #include "common/process/secret.h"
+#include "common/scope.h"
 
 /*
- * Never from the command line, which every user of the machine can read.  It
- * is one word, because it becomes a part of a header.
+ * Reads the key into s->key, and returns what is wrong with it, or NULL.  It
+ * must be one word, because it becomes a part of a header.
  */
+static const char *
+take_key(struct setup *s)
+{
+	const char *from = s->key_file;
+	size_t len = 0;
+	int rc = 0;
+
+	if (from == NULL && isatty(STDIN_FILENO) == 1) {
+		const char *typed = ask(s, 1, RPP_REQUIRE_TTY, "key",
+		    "it is not shown");
+
+		s->key = mem_strdup(text_or_empty(typed));
+		len = strlen(s->key);
+	} else if (from == NULL || strcmp(from, "-") == 0) {
+		rc = fd_read_all(STDIN_FILENO, KEY_CAP, &s->key, &len);
+	} else {
+		rc = fd_read_file(from, KEY_CAP, &s->key, &len);
+	}
+	if (rc == PO_EIO)
+		return strerror(errno);
+	if (rc != 0)
+		return po_strerror(rc);
+	if (len > 0)
+		(void)secret_clean(s->key, &len);
+	if (len == 0)
+		return "there is no key";
+	for (size_t i = 0; i < len; i++)
+		if (!isgraph((unsigned char)s->key[i]))
+			return "that is not a key";
+	return NULL;
+}
+
+/* The key is never an argument, since every user can read a command line. */
 int
 read_key(struct setup *s)
 {
-	const char	*from = s->key_file, *typed;
-	char		*text = NULL;
-	size_t		 len = 0, i;
-	int		 rc = 0;
-
 	s->key_path = conf_secret_path(s->conf, s->provider);
 	s->old_key_path = mem_printf("%s.old", s->key_path);
-	if (s->key_path == NULL || s->old_key_path == NULL)
-		return EXIT_CODE_FAILED;
-	if (s->is_dry || (from == NULL && access(s->key_path, F_OK) == 0))
+	if (s->is_dry)
 		return 0;
-	if (from == NULL && isatty(STDIN_FILENO) == 1) {
-		typed = ask(s, 1, RPP_REQUIRE_TTY, "key", "it is not shown");
-		text = typed != NULL ? mem_strdup(typed) : NULL;
-		len = text != NULL ? strlen(text) : 0;
-	} else if (from == NULL || strcmp(from, "-") == 0)
-		rc = fd_read_all(STDIN_FILENO, KEY_CAP, &text, &len);
-	else
-		rc = fd_read_file(from, KEY_CAP, &text, &len);
-	if (rc == 0 && text != NULL)
-		(void)secret_clean(text, &len);
-	else
-		len = 0;
-	for (i = 0; i < len && isgraph((unsigned char)text[i]); i++)
-		continue;
-	s->key = text;
-	if (len > 0 && i == len)
+	if (s->key_file == NULL && access(s->key_path, F_OK) == 0)
+		return 0;
+
+	const char *fault = take_key(s);
+
+	if (fault == NULL)
 		return 0;
 	cli_fail(s->cli, "give the key alone, in one line: on a terminal, "
-	    "on stdin, or by --key-file FILE", "%s: %s", from != NULL ? from :
-	    "stdin", rc == PO_EIO ? strerror(errno) : rc != 0 ?
-	    po_strerror(rc) : len == 0 ? "there is no key" : "that is not a "
-	    "key");
+	    "on stdin, or by --key-file FILE", "%s: %s",
+	    text_or(s->key_file, "stdin"), fault);
 	return EXIT_CODE_FAILED;
 }
 
@@ -67,16 +83,16 @@ read_key(struct setup *s)
 static bool
 adopt_file(int dir, const char *name, uid_t uid, gid_t gid)
 {
-	struct stat	 st;
-	int		 fd = openat(dir, name, O_RDONLY | O_NOFOLLOW |
-			    O_NONBLOCK | O_CLOEXEC);
-	const bool	 is_adopted = fd != -1 && fstat(fd, &st) == 0 &&
-			    S_ISREG(st.st_mode) && st.st_nlink == 1 &&
-			    st.st_uid == 0 && st.st_gid != gid &&
-			    fchown(fd, uid, gid) == 0;
+	SCOPED_FD int fd = openat(dir, name,
+	    O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	struct stat st;
 
-	fd_close(&fd);
-	return is_adopted;
+	if (fd == -1 || fstat(fd, &st) != 0)
+		return false;
+	if (!S_ISREG(st.st_mode) || st.st_nlink != 1 || st.st_uid != 0 ||
+	    st.st_gid == gid)
+		return false;
+	return fchown(fd, uid, gid) == 0;
 }
 
 /*
@@ -86,23 +102,27 @@ adopt_file(int dir, const char *name, uid_t uid, gid_t gid)
 int
 adopt_secrets(struct setup *s)
 {
-	const char		*path = s->conf->secrets_dir;
-	const size_t		 len = (size_t)(strrchr(s->path, '/') -
-				    s->path);
-	const struct dirent	*e;
-	struct stat		 st;
-	uid_t			 uid;
-	gid_t			 gid;
-	DIR			*dir;
-	int			 rc = 0;
+	const char *path = s->conf->secrets_dir;
+	const size_t len = (size_t)(strrchr(s->path, '/') - s->path);
+	struct stat st;
+	uid_t uid;
+	gid_t gid;
 
 	if (s->is_dry || strncmp(path, s->path, len) != 0 ||
-	    strcmp(path + len, "/secrets") != 0 || lstat(path, &st) != 0 ||
-	    !S_ISDIR(st.st_mode) || priv_find(s->user, &uid, &gid) != 0 ||
-	    (st.st_uid != 0 && st.st_uid != uid) ||
-	    (dir = opendir(path)) == NULL)
+	    strcmp(path + len, "/secrets") != 0)
 		return 0;
-	while ((e = readdir(dir)) != NULL)
+	if (lstat(path, &st) != 0 || !S_ISDIR(st.st_mode))
+		return 0;
+	if (priv_find(s->user, &uid, &gid) != 0 ||
+	    (st.st_uid != 0 && st.st_uid != uid))
+		return 0;
+
+	DIR *dir = opendir(path);
+	int rc = 0;
+
+	if (dir == NULL)
+		return 0;
+	for (const struct dirent *e; (e = readdir(dir)) != NULL;)
 		if (adopt_file(dirfd(dir), e->d_name, uid, gid)) {
 			step(s, false, "key", "%s/%s now belongs to %s", path,
 			    e->d_name, s->user);
@@ -120,8 +140,8 @@ enum { KEY_WRITTEN, KEY_SAME, KEY_FAILED };
 static int
 write_key(void *arg)
 {
-	const struct setup	*s = arg;
-	char			*old = NULL;
+	const struct setup *s = arg;
+	SCOPED_TEXT char *old = NULL;
 
 	if (fd_read_file(s->key_path, KEY_CAP, &old, NULL) == 0 &&
 	    strcmp(old, s->key) == 0)
@@ -130,9 +150,10 @@ write_key(void *arg)
 	(void)unlink(s->old_key_path);		/* of a run that was killed */
 	if (link(s->key_path, s->old_key_path) != 0 && errno != ENOENT)
 		return KEY_FAILED;
-	return fd_replace_file(s->conf->secrets_dir, strrchr(s->key_path,
-	    '/') + 1, s->key) == 0 && chmod(s->key_path, 0400) == 0 ?
-	    KEY_WRITTEN : KEY_FAILED;
+	if (fd_replace_file(s->conf->secrets_dir, strrchr(s->key_path, '/') + 1,
+	    s->key) != 0 || chmod(s->key_path, 0400) != 0)
+		return KEY_FAILED;
+	return KEY_WRITTEN;
 }
 
 /* A key that the provider refuses must not stay in the place of a good one. */
@@ -169,18 +190,19 @@ store_key(struct setup *s)
 int
 check_key(struct setup *s)
 {
-	const char *const	 argv[] = { "/proc/self/exe", "-c", s->path,
-		    "try", s->provider, "--key", NULL };
-	int			 status = s->is_dry ? 0 : call(s, argv);
+	int status = 0;
 
+	if (!s->is_dry)
+		status = call(s, (const char *[]){ "/proc/self/exe", "-c",
+		    s->path, "try", s->provider, "--key", NULL });
 	s->is_refused = status == EXIT_CODE_FAILED;
 	if (s->has_new_key && priv_call(s->user, settle_key, s) != 0)
 		return fail_errno(s, s->key_path);
 	if (s->is_refused) {
 		cli_fail(s->cli, "run the command again with the right one; "
 		    "--key-file FILE replaces one that is there",
-		    "the key does not work"
-		    "%s", s->has_new_key ? ", and was removed" : "");
+		    "the key does not work%s",
+		    text_if(s->has_new_key, ", and was removed"));
 		return EXIT_CODE_FAILED;
 	}
 	s->is_changed = s->is_changed || s->has_new_key;

@@ -10,36 +10,32 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/cli/setup/setup.h"
 #include "frontend/lib/report/report.h"
 
 static bool
-execute(PGconn *db, char *sql)
+execute(PGconn *db, const char *sql)
 {
-	PGresult	*res = sql != NULL ? PQexec(db, sql) : NULL;
-	bool		 is_done = PQresultStatus(res) == PGRES_COMMAND_OK;
+	SCOPED_ROWS PGresult *res = PQexec(db, sql);
 
-	PQclear(res);
-	mem_free(sql);
-	return is_done;
+	return PQresultStatus(res) == PGRES_COMMAND_OK;
 }
 
 static bool
 can_log_in(const char *database, const char *text)
 {
-	struct cli	 probe = { .login = PQconninfoParse(text, NULL) };
-	char		*next = NULL, *why = NULL;
-	bool		 can = probe.login != NULL &&
-			    db_connect(&probe, database, NULL, &next,
-			    &why) == 0;
+	SCOPED(db_close) struct cli probe = {
+	    .login = PQconninfoParse(text, NULL) };
+	SCOPED_TEXT char *next = NULL, *why = NULL;
+	const bool can = probe.login != NULL &&
+	    db_connect(&probe, database, NULL, &next, &why) == 0;
 
 	PQconninfoFree(probe.login);
-	db_close(&probe);
-	mem_free(next);
-	mem_free(why);
 	return can;
 }
 
@@ -47,14 +43,13 @@ can_log_in(const char *database, const char *text)
 static bool
 keep_login(const char *database, const char *path)
 {
-	char	*text = NULL;
-	bool	 is_good = fd_read_file(path, 4096, &text, NULL) == 0 &&
-		    can_log_in(database, text);
+	SCOPED_TEXT char *text = NULL;
 
-	if (!is_good)
-		(void)unlink(path);
-	mem_free(text);
-	return is_good;
+	if (fd_read_file(path, 4096, &text, NULL) == 0 &&
+	    can_log_in(database, text))
+		return true;
+	(void)unlink(path);
+	return false;
 }
 
 static bool
@@ -81,29 +76,35 @@ static bool
 make_login(struct cli *admin, const char *database, const char *dir,
     const char *server, const char *role)
 {
-	char	*path = mem_printf("%s/%s.login", dir, server), *hash;
-	char	 name[48], password[40], text[160];
-	bool	 is_made = path != NULL && keep_login(database, path);
+	SCOPED_TEXT char *path = mem_printf("%s/%s.login", dir, server);
+	char name[48], password[40], text[160];
 
+	if (keep_login(database, path))
+		return true;
 	(void)snprintf(name, sizeof(name), "payonce_%s_%08x", server,
 	    arc4random());
 	(void)snprintf(password, sizeof(password), "%08x%08x%08x%08x",
 	    arc4random(), arc4random(), arc4random(), arc4random());
 	(void)snprintf(text, sizeof(text), "user=%s password=%s%s\n", name,
-	    password, PQhost(admin->db)[0] == '/' && listens_on_tcp(admin) ?
-	    " host=localhost" : "");
-	hash = PQencryptPasswordConn(admin->db, password, name, NULL);
-	if (!is_made && path != NULL && hash != NULL && execute(admin->db,
-	    mem_printf("CREATE ROLE %s LOGIN PASSWORD '%s' IN ROLE %s", name,
-	    hash, role))) {
-		is_made = can_log_in(database, text) && save(dir, path, text);
-		if (!is_made)
-			(void)execute(admin->db, mem_printf("DROP ROLE %s",
-			    name));
-	}
+	    password, text_if(PQhost(admin->db)[0] == '/' &&
+	    listens_on_tcp(admin), " host=localhost"));
+
+	char *hash = PQencryptPasswordConn(admin->db, password, name, NULL);
+
+	if (hash == NULL)
+		return false;
+
+	SCOPED_TEXT char *create = mem_printf("CREATE ROLE %s LOGIN PASSWORD "
+	    "'%s' IN ROLE %s", name, hash, role);
+	SCOPED_TEXT char *drop = mem_printf("DROP ROLE %s", name);
+
 	PQfreemem(hash);
-	mem_free(path);
-	return is_made;
+	if (!execute(admin->db, create))
+		return false;
+	if (can_log_in(database, text) && save(dir, path, text))
+		return true;
+	(void)execute(admin->db, drop);
+	return false;
 }
 
 bool

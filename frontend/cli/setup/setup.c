@@ -8,45 +8,65 @@
 #include "frontend/cli/setup/setup.h"
 
 #include <readpassphrase.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/lib/command/input.h"
 #include "sql/migrations.h"
 
 static void
 say_next(const struct setup *s)
 {
-	char	*command = advice_command(s->cli);
-	char	*input = words_quote(s->example.input[0] != '\0' ?
-		    s->example.input : "{}");
+	SCOPED_TEXT char *command = advice_command(s->cli);
+	SCOPED_TEXT char *input = words_quote(
+	    text_filled_or(s->example.input, "{}"));
 
-	if (!s->cli->is_json && !s->is_dry && command != NULL && input != NULL)
+	if (s->cli->is_json || s->is_dry || command == NULL)
+		return;
+	if (input != NULL)
 		(void)printf("\nnext: %s%s enqueue %s %s --wait\n",
-		    getenv("SUDO_USER") != NULL ? "sudo " : "", command,
+		    text_if(getenv("SUDO_USER") != NULL, "sudo "), command,
 		    s->kind, input);
-	if (!s->cli->is_json && !s->is_dry && command != NULL && s->is_vendor)
+	if (s->is_vendor)
 		(void)printf("or, for SDKs and the task API: %s gateway --add "
 		    "NAME\n", command);
-	mem_free(command);
-	mem_free(input);
 }
 
-/* Questions first: who gives up at one has changed nothing. */
+static int
+make_state_dir(struct setup *s)
+{
+	return make_folder(s, s->conf->state_dir, 0755);
+}
+
+static int
+make_secrets_dir(struct setup *s)
+{
+	return make_folder(s, s->conf->secrets_dir, 0700);
+}
+
+/* The questions come first, so that giving up at one changes nothing. */
 static int
 set_up(struct setup *s)
 {
-	int	 rc;
+	static int (*const changes[])(struct setup *) = { make_user,
+	    make_state_dir, adopt_secrets, make_secrets_dir, configure,
+	    make_database, store_key, check_key, serve };
+	int rc;
 
 	if ((rc = choose_provider(s)) != 0)
 		return rc;
 	choose_vendor(s);
-	if ((rc = check_vars(s)) != 0 || (rc = choose_kind(s)) != 0)
+	if ((rc = check_vars(s)) != 0)
+		return rc;
+	if ((rc = choose_kind(s)) != 0)
 		return rc;
 	choose_siblings(s);
 	if (s->database == NULL && !s->is_dry && !service_can(s))
@@ -57,14 +77,9 @@ set_up(struct setup *s)
 		return rc;
 	if (!s->is_dry && !s->conf->has_resend)
 		s->decision = input_offer_decision();
-	if ((rc = make_user(s)) != 0 ||
-	    (rc = make_folder(s, s->conf->state_dir, 0755)) != 0 ||
-	    (rc = adopt_secrets(s)) != 0 ||
-	    (rc = make_folder(s, s->conf->secrets_dir, 0700)) != 0 ||
-	    (rc = configure(s)) != 0 || (rc = make_database(s)) != 0 ||
-	    (rc = store_key(s)) != 0 || (rc = check_key(s)) != 0 ||
-	    (rc = serve(s)) != 0)
-		return rc;
+	for (size_t i = 0; i < countof(changes); i++)
+		if ((rc = changes[i](s)) != 0)
+			return rc;
 	say_next(s);
 	return 0;
 }
@@ -76,16 +91,14 @@ set_up(struct setup *s)
 static bool
 is_of_sandbox(const char *path)
 {
-	char	*lock = mem_printf("%.*s/sandbox.lock", (int)(strrchr(path,
-		    '/') - path), path);
-	bool	 is_there = lock != NULL && access(lock, F_OK) == 0;
+	SCOPED_TEXT char *lock = mem_printf("%.*s/sandbox.lock",
+	    (int)(strrchr(path, '/') - path), path);
 
-	mem_free(lock);
-	return is_there;
+	return access(lock, F_OK) == 0;
 }
 
 static void
-done(struct setup *s)
+setup_done(struct setup *s)
 {
 	conf_free(&s->conf);
 	free(s->path);		/* realpath(3) allocated it */
@@ -98,14 +111,15 @@ done(struct setup *s)
 	mem_free(s->why);
 	mem_free(s->decision);
 	buf_done(&s->siblings);
-	mem_free_secret(s->key, s->key != NULL ? strlen(s->key) : 0);
+	mem_free_secret(s->key, strlen(text_or_empty(s->key)));
 	explicit_bzero(s->typed, sizeof(s->typed));
 }
 
 int
 cmd_setup(struct cli *cli, int argc, char **argv)
 {
-	struct setup	 s = { .cli = cli, .says = { .cli = cli } };
+	SCOPED(setup_done) struct setup s = { .cli = cli, .says.cli = cli,
+	    .siblings.max = FILE_CAP };
 	const struct opt opts[] = {
 		OPT("model", "M", &s.model,
 		    "instead of the one in the provider's file"),
@@ -113,13 +127,12 @@ cmd_setup(struct cli *cli, int argc, char **argv)
 		    "else it is asked for, or read from stdin"),
 		OPT("database", "D", &s.database, "such as dbname=payonce"),
 		OPT_FLAG("dry-run", &s.is_dry, "says what it would do") };
-	int		 rc;
+	const int n = opts_parse(cli, argc, argv, opts, countof(opts), 0, 1);
 
-	if ((rc = opts_parse(cli, argc, argv, opts, sizeof(opts) /
-	    sizeof(opts[0]), 0, 1)) < 0)
-		return opts_status(rc);
-	buf_init(&s.siblings, FILE_CAP);
-	s.provider = rc == 1 ? argv[0] : NULL;
+	if (n < 0)
+		return opts_status(n);
+	if (n == 1)
+		s.provider = argv[0];
 	if (cli->conninfo != NULL)
 		return cli_usage(cli, "give --database instead of -d");
 	if (geteuid() != 0) {
@@ -130,20 +143,18 @@ cmd_setup(struct cli *cli, int argc, char **argv)
 	(void)snprintf(s.version, sizeof(s.version), "%d",
 	    migrations[nmigrations - 1].version);
 	s.conf = db_conf(cli, "correct the file, then run the command again",
-	    "`make "
-	    "install` creates it; or give -c FILE");
-	if (s.conf != NULL) {
-		s.path = realpath(s.conf->path, NULL);
-		s.user = mem_strdup(s.conf->user != NULL ? s.conf->user :
-		    USER);
-	}
-	rc = EXIT_CODE_FAILED;
-	if (s.path != NULL && is_of_sandbox(s.path))
+	    "`make install` creates it; or give -c FILE");
+	if (s.conf == NULL)
+		return EXIT_CODE_FAILED;
+	s.user = mem_strdup(text_or(s.conf->user, USER));
+	s.path = realpath(s.conf->path, NULL);
+	if (s.path == NULL)
+		return EXIT_CODE_FAILED;
+	if (is_of_sandbox(s.path)) {
 		cli_fail(cli, "`unset PAYONCE_CONF` leads back to the "
 		    "installed one", "%s belongs to a sandbox, which needs no "
 		    "setup", s.path);
-	else if (s.path != NULL && s.user != NULL)
-		rc = set_up(&s);
-	done(&s);
-	return rc;
+		return EXIT_CODE_FAILED;
+	}
+	return set_up(&s);
 }
