@@ -7,8 +7,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/signed_url.h"
 #include "provider/links.h"
 #include "provider/parts.h"
@@ -28,28 +30,25 @@ struct level {
 static int
 add(struct poll_verdict *v, const char *encoding, char *value)
 {
-	struct artifact *list = NULL;
-	size_t i = 0;
+	SCOPED_TEXT char *taken = value;
 
-	for (i = 0; i < v->nartifacts; i++)
-		if (strcmp(v->artifacts[i].value, value) == 0) {
-			mem_free(value);
+	for (size_t i = 0; i < v->nartifacts; i++)
+		if (strcmp(v->artifacts[i].value, taken) == 0)
 			return 0;
-		}
-	list = mem_grow(v->artifacts, v->nartifacts + 1, sizeof(*list));
-	if (list == NULL) {
-		mem_free(value);
+
+	struct artifact *list = mem_grow(v->artifacts, v->nartifacts + 1,
+	    sizeof(*list));
+
+	if (list == NULL)
 		return PO_ENOMEM;
-	}
 	v->artifacts = list;
-	list[v->nartifacts] = (struct artifact){
-		.encoding = mem_strdup(encoding), .value = value
-	};
-	if (list[v->nartifacts].encoding == NULL) {
-		mem_free(value);
+
+	char *copy = mem_strdup(encoding);
+
+	if (copy == NULL)
 		return PO_ENOMEM;
-	}
-	v->nartifacts++;
+	list[v->nartifacts++] = (struct artifact){ .encoding = copy,
+	    .value = scope_take(&taken) };
 	return 0;
 }
 
@@ -84,8 +83,10 @@ take(const char *encoding, const struct view *view, char *text,
 
 	if (is_url && is_data_url(text))
 		return add(v, "base64", text);
-	if (is_url ? is_reference || (is_http(text) &&
-	    strstr(text, "://") != NULL) : text[0] != '\0')
+	if (!is_url && text[0] != '\0')
+		return add(v, encoding, text);
+	if (is_url &&
+	    (is_reference || (is_http(text) && strstr(text, "://") != NULL)))
 		return add(v, encoding, text);
 	mem_free(text);
 	return 0;
@@ -163,31 +164,28 @@ is_api_call(const struct provider *p, const char *url)
 static bool
 is_in_request(const struct task_context *task, const char *text)
 {
-	const char *at = NULL;
-	struct jtext string = { 0 };
-	struct buf clean;
-	bool is_found = false;
-
 	if (task == NULL || task->input == NULL)
 		return false;
 	if (memmem(task->input, task->input_len, text, strlen(text)) != NULL)
 		return true;
 	if (memchr(task->input, '\\', task->input_len) == NULL)
 		return false;
-	buf_init(&clean, 6 * task->input_len + 1);
-	if (jtext_clean(task->input, task->input_len, &clean) != 0)
-		buf_reset(&clean);
-	/* The order may spell a character as an escape, as Go does with "&". */
-	at = buf_text(&clean);
-	while (!is_found && jtext_next_string(&at, &string)) {
-		char *decoded = NULL;
 
-		if (jtext_dup_text(string, &decoded) == 0)
-			is_found = strstr(decoded, text) != NULL;
-		mem_free(decoded);
+	SCOPED_BUF struct buf clean = { .max = 6 * task->input_len + 1 };
+	struct jtext string = {};
+
+	if (jtext_clean(task->input, task->input_len, &clean) != 0)
+		return false;
+	/* The order may spell a character as an escape, as Go does with "&". */
+	for (const char *at = buf_text(&clean);
+	    jtext_next_string(&at, &string);) {
+		SCOPED_TEXT char *decoded = NULL;
+
+		if (jtext_dup_text(string, &decoded) == 0 &&
+		    strstr(decoded, text) != NULL)
+			return true;
 	}
-	buf_done(&clean);
-	return is_found;
+	return false;
 }
 
 /*
@@ -206,7 +204,8 @@ is_file_url(const struct provider *p, const struct view *view, const char *text,
 	    jtext_child(in->value, "file_name").at != NULL))
 		return true;
 	if (strpbrk(url, "\t\r\n") != NULL || is_api_call(p, url) ||
-	    memmem(key.len > 0 ? key.at : "", key.len, "prompt\"", 7) != NULL)
+	    memmem(text_if(key.len > 0, key.at), key.len, "prompt\"", 7) !=
+	    NULL)
 		return false;
 	/* A file's name may have spaces, but so has a sentence. */
 	if (strchr(text, ' ') != NULL)
@@ -226,15 +225,14 @@ static int
 take_if_file(const struct provider *p, const struct view *view, char *text,
     struct jtext key, const struct level *in, struct poll_verdict *v)
 {
-	char *url = url_escape(text);
-	int rc = url != NULL ? 0 : PO_ENOMEM;
+	SCOPED_TEXT char *taken = text;
+	SCOPED_TEXT char *url = url_escape(text);
 
-	if (rc == 0 && is_file_url(p, view, text, url, key, in))
-		rc = take("url", view, text, v);
-	else
-		mem_free(text);
-	mem_free(url);
-	return rc;
+	if (url == NULL)
+		return PO_ENOMEM;
+	if (!is_file_url(p, view, text, url, key, in))
+		return 0;
+	return take("url", view, scope_take(&taken), v);
 }
 
 static void
@@ -281,39 +279,53 @@ search(const struct provider *p, const struct view *view, struct jtext value,
 	return rc;
 }
 
+/* Takes the value of a header or a member that a rule has selected. */
+static int
+take_selected(const struct provider *p, const struct artifact_rule *rule,
+    const struct view *view, struct jtext value, bool is_header,
+    struct poll_verdict *v)
+{
+	const bool is_search = strcmp(rule->encoding, "files") == 0;
+	char *text = NULL;
+
+	if (is_header)
+		text = mem_strndup(value.at, value.len);
+	else if (is_search)
+		return search(p, view, value, v);
+	else if (jtext_type(value) != JTEXT_STRING)
+		return 0;
+	else if (jtext_dup_text(value, &text) != 0)
+		return PO_ENOMEM;
+	if (text == NULL)
+		return PO_ENOMEM;
+	if (is_link_rule(rule))
+		return take_link(p, rule, view, text, v);
+	return take(is_search ? "url" : rule->encoding, view, text, v);
+}
+
 static int
 apply(const struct provider *p, const struct artifact_rule *rule,
     const struct view *view, struct poll_verdict *v)
 {
-	const bool is_search = strcmp(rule->encoding, "files") == 0;
+	const bool may_be_speech = strcmp(rule->encoding, "files") != 0 &&
+	    strcmp(rule->encoding, "text") != 0;
 	struct selector_walk w;
-	struct jtext at = { 0 };
-	char *text = NULL;
+	struct jtext at = {};
 	bool is_header = false;
-	int rc = 0;
 
 	selector_walk_init(&w, &rule->selector, view);
-	while (rc == 0 && v->nartifacts <= ARTIFACTS_MAX &&
+	while (v->nartifacts <= ARTIFACTS_MAX &&
 	    selector_next(&w, &at, &is_header)) {
 		const size_t before = v->nartifacts;
+		const int rc = take_selected(p, rule, view, at, is_header, v);
 
-		if (is_header) {
-			text = mem_strndup(at.at, at.len);
-			rc = text == NULL ? PO_ENOMEM : is_link_rule(rule) ?
-			    take_link(p, rule, view, text, v) : take(is_search ?
-			    "url" : rule->encoding, view, text, v);
-		} else if (is_search)
-			rc = search(p, view, at, v);
-		else if (jtext_type(at) == JTEXT_STRING &&
-		    (rc = jtext_dup_text(at, &text)) == 0)
-			rc = is_link_rule(rule) ? take_link(p, rule, view, text,
-			    v) : take(rule->encoding, view, text, v);
-		if (v->nartifacts > before && !is_search &&
-		    strcmp(rule->encoding, "text") != 0)
+		if (rc != 0)
+			return rc;
+		if (v->nartifacts > before && may_be_speech)
 			speech_describe(&v->artifacts[before], NULL, w.parent,
 			    view->task);
 	}
-	return rc;
+	return 0;
 }
 
 int
@@ -365,5 +377,7 @@ poll_verdict_add_body(struct poll_verdict *v)
 {
 	char *none = mem_strdup("");
 
-	return none != NULL ? add(v, "body", none) : PO_ENOMEM;
+	if (none == NULL)
+		return PO_ENOMEM;
+	return add(v, "body", none);
 }

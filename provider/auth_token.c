@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "provider/json.h"
 
 #define PATHS		"*/@(*([!/])token?(s)|oauth?(2)|auth|authenticate|" \
@@ -94,32 +95,29 @@ note_member(struct signs *s, const char *name, size_t len, struct jtext value)
 static bool
 note_json(struct signs *s, const char *body, size_t len)
 {
-	struct jtext_iter	 it;
-	struct jtext		 name, value;
-	struct buf		 clean;
-	bool			 is_json;
+	SCOPED_BUF struct buf clean = { .max = 6 * len + 64 };
+	struct jtext_iter it;
+	struct jtext name, value;
 
-	buf_init(&clean, 6 * len + 64);
-	is_json = jtext_clean(body, len, &clean) == 0;
-	if (is_json && jtext_type(jtext_of(&clean)) == JTEXT_OBJECT)
-		for (jtext_iter_init(&it, jtext_of(&clean));
-		    jtext_iter_next(&it, &name, &value);)
-			note_member(s, name.at, name.len, value);
-	buf_done(&clean);
-	return is_json;
+	if (jtext_clean(body, len, &clean) != 0)
+		return false;
+	jtext_iter_init(&it, jtext_of(&clean));
+	while (it.is_object && jtext_iter_next(&it, &name, &value))
+		note_member(s, name.at, name.len, value);
+	return true;
 }
 
 /* Markup may quote a form, but is none. */
 static void
 note_form(struct signs *s, const char *body, size_t len)
 {
-	char	*copy = mem_strndup(body, len), *rest = copy;
+	SCOPED_TEXT char *copy = mem_strndup(body, len);
+	char *rest = copy;
 
-	if (copy != NULL && strpbrk(copy, "<\"") == NULL)
-		for (const char *field; (field = strsep(&rest, "&")) != NULL;)
-			note_member(s, field, strcspn(field, "="),
-			    (struct jtext){ 0 });
-	mem_free(copy);
+	if (copy == NULL || strpbrk(copy, "<\"") != NULL)
+		return;
+	for (const char *field; (field = strsep(&rest, "&")) != NULL;)
+		note_member(s, field, strcspn(field, "="), (struct jtext){});
 }
 
 /* Some APIs take the client's secret with each paid call. */

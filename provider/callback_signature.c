@@ -6,12 +6,14 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
+#include "common/choice.h"
 #include "common/codec.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "provider/callback.h"
 #include "provider/parts.h"
+#include "common/scope.h"
 #include "common/text.h"
 
 enum { TOLERANCE_S = 300, HEADERS_ROOM = 1 << 16 };
@@ -20,7 +22,7 @@ bool
 callback_signature_decode(const char *text, size_t len, const char *prefix,
     bool is_hex, struct signature_bytes *ret)
 {
-	const size_t	 skip = prefix != NULL ? strlen(prefix) : 0;
+	const size_t	 skip = strlen(text_or_empty(prefix));
 	char		 copy[SIGNATURE_TEXT_MAX + 1] = "";
 
 	if (len <= skip || len > SIGNATURE_TEXT_MAX ||
@@ -35,30 +37,33 @@ callback_signature_decode(const char *text, size_t len, const char *prefix,
 	    '\0') == 1;
 }
 
-static int
+/* Whether all parts of the signed text could be appended. */
+static bool
 put_signed(const struct words *parts, const struct answer *a, struct buf *out)
 {
-	char		 hash[SHA256_TEXT];
-	const char	*part;
-	size_t		 i;
-	int		 rc = 0;
+	for (size_t i = 0; i < parts->count; i++) {
+		const char *part = parts->v[i];
+		char hash[SHA256_TEXT];
 
-	for (i = 0; rc == 0 && i < parts->count; i++) {
-		part = parts->v[i];
 		if (strcmp(part, "body") == 0) {
-			rc = buf_put(out, a->body, a->body_len);
-			continue;
+			buf_put(out, a->body, a->body_len);
+		} else if (strcmp(part, "body:sha256") == 0) {
+			if (sha256_text(a->body, a->body_len, hash) != 0)
+				return false;
+			buf_puts(out, hash);
+		} else if (strncmp(part, "header:", 7) == 0) {
+			const char *value = answer_header(a, part + 7);
+
+			if (value == NULL)
+				return false;
+			buf_puts(out, value);
+		} else if (strcmp(part, "newline") == 0) {
+			buf_putc(out, '\n');
+		} else {
+			buf_puts(out, part);
 		}
-		if (strncmp(part, "header:", 7) == 0)
-			part = answer_header(a, part + 7);
-		else if (strcmp(part, "newline") == 0)
-			part = "\n";
-		else if (strcmp(part, "body:sha256") == 0)
-			part = sha256_text(a->body, a->body_len, hash) == 0 ?
-			    hash : NULL;
-		rc = part != NULL ? buf_puts(out, part) : PO_EINVAL;
 	}
-	return rc;
+	return buf_status(out) == 0;
 }
 
 static bool
@@ -109,52 +114,62 @@ static bool
 is_signed_by_any(const struct callback_rules *c, const struct answer *keys,
     const struct buf *text, const char *list)
 {
-	struct selector_walk	 walk;
-	struct jtext		 value;
-	struct signature_bytes	 key;
-	struct view		 view;
-	struct buf		 clean;
-	char			*encoded;
-	bool			 is_header, is_valid = false;
+	SCOPED_BUF struct buf clean = {};
+	struct selector_walk walk;
+	struct jtext value;
+	struct view view;
+	bool is_header;
 
-	if (view_open(&view, keys, &clean) == 0 && c->key.count > 0) {
-		selector_walk_init(&walk, c->key.v, &view);
-		while (!is_valid && selector_next(&walk, &value, &is_header) &&
-		    !is_header && jtext_dup_text(value, &encoded) == 0) {
-			is_valid = callback_signature_decode(encoded,
-			    strlen(encoded), c->key_prefix, false, &key) &&
-			    is_signed_by(c, &key, text, list);
-			mem_free(encoded);
-		}
+	if (view_open(&view, keys, &clean) != 0 || c->key.count == 0)
+		return false;
+	selector_walk_init(&walk, c->key.v, &view);
+	while (selector_next(&walk, &value, &is_header) && !is_header) {
+		SCOPED_TEXT char *encoded = NULL;
+		struct signature_bytes key;
+
+		if (jtext_dup_text(value, &encoded) != 0)
+			return false;
+		if (callback_signature_decode(encoded, strlen(encoded),
+		    c->key_prefix, false, &key) &&
+		    is_signed_by(c, &key, text, list))
+			return true;
 	}
-	buf_done(&clean);
-	return is_valid;
+	return false;
+}
+
+static bool
+is_recent(const char *timestamp, int64_t now_s)
+{
+	int64_t sent_s;
+
+	return timestamp != NULL && num_parse_i64(timestamp,
+	    now_s - TOLERANCE_S, now_s + TOLERANCE_S, &sent_s) == 0;
 }
 
 bool
 callback_is_authentic(const struct provider *p, const struct answer *a,
     const struct answer *keys, const char *secret, int64_t now_s)
 {
-	const struct callback_rules	*c = &p->callback;
-	const char			*list, *sent;
-	struct signature_bytes		 key;
-	struct buf			 text;
-	int64_t				 sent_s;
-	bool				 is_valid;
+	const struct callback_rules *c = &p->callback;
 
 	if (c->signature == NULL)
 		return true;
-	if ((list = answer_header(a, c->signature)) == NULL ||
-	    (c->timestamp != NULL && ((sent = answer_header(a, c->timestamp)) ==
-	    NULL || num_parse_i64(sent, now_s - TOLERANCE_S,
-	    now_s + TOLERANCE_S, &sent_s) != 0)))
+
+	const char *list = answer_header(a, c->signature);
+	SCOPED_BUF struct buf text = { .max = a->body_len + HEADERS_ROOM };
+
+	if (list == NULL)
 		return false;
-	key.len = strnlen(secret, sizeof(key.at));
+	if (c->timestamp != NULL &&
+	    !is_recent(answer_header(a, c->timestamp), now_s))
+		return false;
+	if (!put_signed(&c->parts, a, &text))
+		return false;
+	if (keys != NULL)
+		return is_signed_by_any(c, keys, &text, list);
+
+	struct signature_bytes key = { .len = strnlen(secret, sizeof(key.at)) };
+
 	memcpy(key.at, secret, key.len);
-	buf_init(&text, a->body_len + HEADERS_ROOM);
-	is_valid = put_signed(&c->parts, a, &text) == 0 && (keys != NULL ?
-	    is_signed_by_any(c, keys, &text, list) :
-	    is_signed_by(c, &key, &text, list));
-	buf_done(&text);
-	return is_valid;
+	return is_signed_by(c, &key, &text, list);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "provider/forward.h"
 #include "provider/parts.h"
 
@@ -57,20 +58,16 @@ is_shortened_text(const char *copy, const char *uri)
 static bool
 is_shortened(struct jtext copy, struct jtext uri)
 {
-	char *copy_text = NULL, *uri_text = NULL;
-	bool is_short = true;	/* A lack of memory rules nothing out. */
-	int rc = 0;
+	SCOPED_TEXT char *copy_text = NULL;
+	SCOPED_TEXT char *uri_text = NULL;
 
 	if (jtext_type(copy) != JTEXT_STRING)
 		return jtext_is_empty(copy);
-	rc = jtext_dup_text(copy, &copy_text);
-	if (rc == 0)
-		rc = jtext_dup_text(uri, &uri_text);
-	if (rc == 0)
-		is_short = is_shortened_text(copy_text, uri_text);
-	mem_free(copy_text);
-	mem_free(uri_text);
-	return is_short;
+	/* A lack of memory rules nothing out. */
+	if (jtext_dup_text(copy, &copy_text) != 0 ||
+	    jtext_dup_text(uri, &uri_text) != 0)
+		return true;
+	return is_shortened_text(copy_text, uri_text);
 }
 
 /* A prompt may begin with "data:" too, but a space follows that. */

@@ -6,11 +6,15 @@
  */
 #include "provider/forward.h"
 
+#include <sys/param.h>
+
 #include <string.h>
 #include <strings.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "provider/parts.h"
 #include "provider/protected_host.h"
 #include "provider/unlisted_api.h"
@@ -65,9 +69,11 @@ forward_has_lookup(const struct provider *p)
 bool
 forward_needs_lookups(const struct provider *p)
 {
-	return !forward_is_templated(p) && provider_can_serve(p) &&
-	    (provider_has_find(p) ? !forward_has_lookup(p) :
-	    !p->is_sync && provider_is_awaited(p, "{}", 2));
+	if (forward_is_templated(p) || !provider_can_serve(p))
+		return false;
+	if (provider_has_find(p))
+		return !forward_has_lookup(p);
+	return !p->is_sync && provider_is_awaited(p, "{}", 2);
 }
 
 bool
@@ -87,24 +93,26 @@ forward_timeout_s(const struct provider *p)
 		return timeout_s;
 	if (!provider_is_awaited(p, "{}", 2))
 		return timeout_s + PREFER_WAIT_S;
-	return timeout_s > FOREGROUND_S ? timeout_s : FOREGROUND_S;
+	return MAX(timeout_s, FOREGROUND_S);
 }
 
 int
 forward_object(const struct provider *p, const struct answer *a, char **ret)
 {
-	struct view	 view;
-	struct buf	 clean;
-	int		 rc;
+	SCOPED_BUF struct buf clean = {};
+	struct view view;
 
 	*ret = NULL;
 	if (a->status / 100 != 2 || (p->gateway.id.count == 0 && p->is_sync))
 		return 0;
-	if ((rc = view_open(&view, a, &clean)) == 0)
-		rc = selectors_text(p->gateway.id.count > 0 ? &p->gateway.id :
-		    &p->submit_rules.id, &view, ret);
-	buf_done(&clean);
-	return rc;
+
+	const int rc = view_open(&view, a, &clean);
+
+	if (rc != 0)
+		return rc;
+	if (p->gateway.id.count > 0)
+		return selectors_text(&p->gateway.id, &view, ret);
+	return selectors_text(&p->submit_rules.id, &view, ret);
 }
 
 static bool
@@ -139,36 +147,45 @@ set_header(char **list, const char *name, char *line, bool wins)
 	return 0;
 }
 
+/* Whether a header has the API key, or the key that makes a re-send safe. */
+static bool
+is_required_header(const struct header *h, const struct scope *scope)
+{
+	if (template_uses(&h->value, PLACE_KEY))
+		return true;
+	if (scope->provider->idem_ttl_s <= 0 || scope->task->own_id == NULL)
+		return false;
+	return template_uses(&h->value, PLACE_IDEM) ||
+	    template_uses(&h->value, PLACE_OWN);
+}
+
 static int
 add_headers(char **list, const struct headers *from, bool with_optional,
     struct scope *scope)
 {
-	const struct header	*h;
-	struct buf		 b;
-	size_t			 i;
-	bool			 is_required;
-	int			 rc = 0;
+	for (size_t i = 0; i < from->count; i++) {
+		const struct header *h = &from->v[i];
+		const bool is_required = is_required_header(h, scope);
+		SCOPED_BUF struct buf line = { .max = HEADER_MAX };
 
-	for (i = 0; rc == 0 && i < from->count; i++) {
-		h = &from->v[i];
-		is_required = template_uses(&h->value, PLACE_KEY) ||
-		    (scope->provider->idem_ttl_s > 0 && scope->task->own_id !=
-		    NULL && (template_uses(&h->value, PLACE_IDEM) ||
-		    template_uses(&h->value, PLACE_OWN)));
 		if (!is_required && !with_optional)
 			continue;
-		buf_init(&b, HEADER_MAX);
-		if ((rc = buf_printf(&b, "%s: ", h->name)) == 0)
-			rc = template_expand(&h->value, TEMPLATE_HEADER, scope,
-			    &b);
-		if (rc == 0)
-			rc = set_header(list, h->name, buf_steal(&b, NULL),
-			    is_required);
-		else if (rc == PO_ENOENT && !is_required)
-			rc = 0;
-		buf_done(&b);
+		if (buf_printf(&line, "%s: ", h->name) != 0)
+			return PO_ENOMEM;
+
+		int rc = template_expand(&h->value, TEMPLATE_HEADER, scope,
+		    &line);
+
+		if (rc == PO_ENOENT && !is_required)
+			continue;
+		if (rc != 0)
+			return rc;
+		rc = set_header(list, h->name, buf_steal(&line, NULL),
+		    is_required);
+		if (rc != 0)
+			return rc;
 	}
-	return rc;
+	return 0;
 }
 
 static bool
@@ -183,13 +200,15 @@ headers_use_own(const struct headers *list)
 }
 
 static char *
-copy_header(const char *line, size_t len, const struct scope *scope)
+copy_header(const struct forward *f, const char *line, size_t len,
+    const struct scope *scope)
 {
-	const size_t	 mark = strlen(FORWARD_KEY_IN);
+	const size_t mark = strlen(FORWARD_KEY_IN);
 
-	return strncmp(line, FORWARD_KEY_IN, mark) != 0 ||
-	    !provider_is_unlisted(scope->provider) ? mem_strndup(line, len) :
-	    mem_printf("%.*s%s", (int)(len - mark), line + mark,
+	if (forward_is_keyless(f) || strncmp(line, FORWARD_KEY_IN, mark) != 0 ||
+	    !provider_is_unlisted(scope->provider))
+		return mem_strndup(line, len);
+	return mem_printf("%.*s%s", (int)(len - mark), line + mark,
 	    scope->task->key);
 }
 
@@ -197,31 +216,37 @@ static int
 build_headers(const struct forward *f, bool is_paid, struct scope *scope,
     struct request *r)
 {
-	const struct provider	*p = scope->provider;
-	const char		*at;
-	size_t			 n = 0, len;
-	int			 rc = 0;
+	const struct provider *p = scope->provider;
+	size_t count = 0;
 
-	for (at = f->headers; *at != '\0'; at++)
-		n += *at == '\n';
-	r->headers = mem_array(n + p->headers.count + p->submit.headers.count +
-	    2, sizeof(*r->headers));
+	for (const char *at = f->headers; *at != '\0'; at++)
+		count += *at == '\n';
+	r->headers = mem_array(count + p->headers.count +
+	    p->submit.headers.count + 2, sizeof(*r->headers));
 	if (r->headers == NULL)
 		return PO_ENOMEM;
-	for (n = 0, at = f->headers; *at != '\0'; at += len + 1) {
-		len = strcspn(at, "\n");
-		if ((r->headers[n++] = forward_is_keyless(f) ?
-		    mem_strndup(at, len) : copy_header(at, len, scope)) == NULL)
+
+	char **next = r->headers;
+
+	for (const char *at = f->headers; *at != '\0'; next++) {
+		const size_t len = strcspn(at, "\n");
+
+		if ((*next = copy_header(f, at, len, scope)) == NULL)
 			return PO_ENOMEM;
+		at += len + 1;
 	}
 	if (forward_is_keyless(f))
 		return 0;
-	/* A list with our own id is there for look-ups. */
-	if (is_paid)
-		rc = add_headers(r->headers, &p->submit.headers,
+	if (is_paid) {
+		/* A list with our own id is there for look-ups. */
+		const int rc = add_headers(r->headers, &p->submit.headers,
 		    forward_is_templated(p) ||
 		    !headers_use_own(&p->submit.headers), scope);
-	return rc == 0 ? add_headers(r->headers, &p->headers, true, scope) : rc;
+
+		if (rc != 0)
+			return rc;
+	}
+	return add_headers(r->headers, &p->headers, true, scope);
 }
 
 bool
@@ -273,13 +298,28 @@ read_url(const struct provider *p, const struct forward *f, bool is_paid,
 	    forward_is_plain_url(f->url));
 }
 
+static bool
+is_allowed_url(const struct provider *p, const struct forward *f, bool is_paid,
+    const char *url)
+{
+	bool is_keyed = false;
+
+	if (f->mode == FORWARD_UPLOAD)
+		return !is_paid && p->gateway.uploads.count > 0 &&
+		    provider_check_download(p, url, &is_keyed) == 0;
+	if (provider_check_url(p, url, &is_keyed) != 0)
+		return false;
+	if (f->mode == FORWARD_KEYLESS)
+		return forward_is_free_host(p, url);
+	return is_keyed;
+}
+
 static int
 build_url(const struct provider *p, const struct forward *f, bool is_paid,
     char **ret)
 {
-	struct served_url	 url;
-	struct url_parts	 base;
-	bool			 is_keyed = false;
+	struct served_url url;
+	struct url_parts base;
 
 	if (!read_url(p, f, is_paid, &url) ||
 	    (url.what == SERVED_SUBMIT) != is_paid ||
@@ -297,32 +337,24 @@ build_url(const struct provider *p, const struct forward *f, bool is_paid,
 	else if (strcmp(f->origin, "-") == 0)
 		*ret = mem_printf("%s%s", p->base, f->url + url.base_len);
 	else if (url_origin_len(f->origin) == strlen(f->origin))
-		*ret = mem_printf("%s%s%s", f->origin, provider_is_unlisted(p) ?
-		    "" : base.rest, f->url + url.base_len);
+		*ret = mem_printf("%s%s%s", f->origin,
+		    text_if(!provider_is_unlisted(p), base.rest),
+		    f->url + url.base_len);
 	else
 		return PO_EINVAL;
 	if (*ret == NULL)
 		return PO_ENOMEM;
-	if (f->mode == FORWARD_UPLOAD)
-		return !is_paid && p->gateway.uploads.count > 0 &&
-		    provider_check_download(p, *ret, &is_keyed) == 0 ? 0 :
-		    PO_EINVAL;
-	return provider_check_url(p, *ret, &is_keyed) == 0 &&
-	    (f->mode == FORWARD_KEYLESS ? forward_is_free_host(p, *ret) :
-	    is_keyed) ? 0 : PO_EINVAL;
+	return is_allowed_url(p, f, is_paid, *ret) ? 0 : PO_EINVAL;
 }
 
 /* Applies submit.body to the caller's JSON, whose member order is kept. */
 static int
 build_templated(const struct forward *f, struct scope *scope, struct request *r)
 {
-	struct task_context	 task = *scope->task;
-	struct request		 own = { 0 };
-	struct buf		 clean;
-	size_t			 i;
-	int			 rc;
+	struct task_context task = *scope->task;
+	SCOPED_BUF struct buf clean = { .max = 6 * f->body_len + 64 };
+	SCOPED(request_done) struct request own = {};
 
-	buf_init(&clean, 6 * f->body_len + 64);
 	if (jtext_clean(f->body, f->body_len, &clean) == 0)
 		(void)provider_read_input(scope->provider, buf_text(&clean),
 		    buf_left(&clean), &task.input, &task.input_len, NULL);
@@ -331,19 +363,18 @@ build_templated(const struct forward *f, struct scope *scope, struct request *r)
 	    strstr(task.input, FORWARD_OMITTED) != NULL) {
 		scope->error = mem_strdup("above 16 MiB the body must be valid "
 		    "JSON, since the provider file builds this request");
-		rc = PO_EINVAL;
-	} else
-		rc = provider_build_submit(scope->provider, &task, &own,
-		    &scope->error);
-	for (i = 0; rc == 0 && own.headers[i] != NULL; i++)
+		return PO_EINVAL;
+	}
+
+	int rc = provider_build_submit(scope->provider, &task, &own,
+	    &scope->error);
+
+	for (size_t i = 0; rc == 0 && own.headers[i] != NULL; i++)
 		if (has_name(own.headers[i], "Content-Type"))
 			rc = set_header(r->headers, "Content-Type",
 			    mem_strdup(own.headers[i]), true);
-	r->body = own.body;
+	r->body = scope_take(&own.body);
 	r->body_len = own.body_len;
-	own.body = NULL;
-	request_done(&own);
-	buf_done(&clean);
 	return rc;
 }
 
@@ -375,32 +406,55 @@ take_references(struct forward *f)
 }
 
 static int
-build(struct scope *scope, const struct forward *f, bool is_paid,
-    struct request *ret, char **ret_error)
+timeout_s_of(const struct provider *p, const struct forward *f, bool is_paid)
 {
-	const struct provider	*p = scope->provider;
-	struct request		 r = { .max_body = (size_t)p->submit.max_body };
-	struct forward		 rest = *f;
-	const char		*references = take_references(&rest);
-	int			 rc = build_url(p, f, is_paid, &r.url);
+	if (is_paid)
+		return forward_timeout_s(p);
+	if (f->mode == FORWARD_UNLISTED || f->mode == FORWARD_UPLOAD)
+		return DAY_S;
+	return FOREGROUND_S;
+}
 
-	r.timeout_ms = (int64_t)(is_paid ? forward_timeout_s(p) :
-	    f->mode == FORWARD_UNLISTED || f->mode == FORWARD_UPLOAD ? DAY_S :
-	    FOREGROUND_S) * 1000;
+/* The caller releases the request and the scope's error in any case. */
+static int
+fill_request(struct scope *scope, const struct forward *f, bool is_paid,
+    struct request *r)
+{
+	const struct provider *p = scope->provider;
+	struct forward rest = *f;
+	const char *references = take_references(&rest);
+	int rc = build_url(p, f, is_paid, &r->url);
+
 	if (rc == PO_EINVAL)
 		scope->error = mem_printf("%s: the provider file does not "
 		    "allow %s %.200s", p->name, f->method, f->url);
-	if (rc == 0 && (r.method = mem_strdup(f->method)) == NULL)
-		rc = PO_ENOMEM;
-	if (rc == 0)
-		rc = build_headers(&rest, is_paid, scope, &r);
-	if (rc == 0 && references != NULL && (rc = protected_host_restore(
-	    scope->task->key, references, &r)) == PO_EINVAL)
+	if (rc != 0)
+		return rc;
+	if ((r->method = mem_strdup(f->method)) == NULL)
+		return PO_ENOMEM;
+	if ((rc = build_headers(&rest, is_paid, scope, r)) != 0)
+		return rc;
+	if (references != NULL)
+		rc = protected_host_restore(scope->task->key, references, r);
+	if (rc == PO_EINVAL)
 		scope->error = mem_printf("%s: the credentials of this request "
 		    "are no longer stored", p->name);
-	if (rc == 0)
-		rc = is_paid && forward_is_templated(p) ?
-		    build_templated(f, scope, &r) : copy_body(f, &r);
+	if (rc != 0)
+		return rc;
+	if (is_paid && forward_is_templated(p))
+		return build_templated(f, scope, r);
+	return copy_body(f, r);
+}
+
+static int
+build(struct scope *scope, const struct forward *f, bool is_paid,
+    struct request *ret, char **ret_error)
+{
+	const struct provider *p = scope->provider;
+	struct request r = { .max_body = (size_t)p->submit.max_body,
+	    .timeout_ms = (int64_t)timeout_s_of(p, f, is_paid) * 1000 };
+	const int rc = fill_request(scope, f, is_paid, &r);
+
 	if (rc < 0) {
 		request_done(&r);
 		*ret_error = scope->error;

@@ -54,8 +54,9 @@ json_count(struct jtext v)
 	point = text + strcspn(text, ".");
 	has_fraction = strpbrk(point, "123456789") != NULL;
 	*point = '\0';
-	return num_parse_i64(text, 0, JSON_COUNT_MAX, &n) == 0 ?
-	    n + has_fraction : -1;
+	if (num_parse_i64(text, 0, JSON_COUNT_MAX, &n) != 0)
+		return -1;
+	return n + has_fraction;
 }
 
 bool

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "provider/json.h"
 #include "provider/parts.h"
 
@@ -18,14 +19,19 @@
 static const char *
 below_version(const char *url)
 {
-	struct url_parts	 parts;
-	const char		*at;
+	struct url_parts parts;
 
-	if (strncmp(url, "http", 4) != 0 || url_split(url, &parts) != 0 ||
-	    (at = strstr(parts.rest, "/v1")) == NULL ||
-	    (at = strchr(at + 1, '/')) == NULL)
+	if (strncmp(url, "http", 4) != 0 || url_split(url, &parts) != 0)
 		return NULL;
-	return at + 1;
+
+	const char *version = strstr(parts.rest, "/v1");
+
+	if (version == NULL)
+		return NULL;
+
+	const char *slash = strchr(version + 1, '/');
+
+	return slash != NULL ? slash + 1 : NULL;
 }
 
 static bool
@@ -86,14 +92,10 @@ link_file_url(const struct provider *p, const char *id, const char *suffix)
 bool
 link_is_processing(const char *json, size_t len)
 {
-	struct buf	 clean;
-	bool		 is_processing;
+	SCOPED_BUF struct buf clean = { .max = 6 * len + 64 };
 
-	buf_init(&clean, 6 * len + 64);
-	is_processing = jtext_clean(json, len, &clean) == 0 &&
+	return jtext_clean(json, len, &clean) == 0 &&
 	    jtext_is(json_at(jtext_of(&clean), "state"), "PROCESSING");
-	buf_done(&clean);
-	return is_processing;
 }
 
 bool
@@ -125,16 +127,17 @@ int
 links_of_answer(const struct provider *p, const struct answer *a,
     struct poll_verdict *v)
 {
-	struct view	 view;
-	struct buf	 clean;
-	int		 rc;
+	SCOPED_BUF struct buf clean = {};
+	struct view view;
 
 	/* Most responses name no file, and need not be parsed once more. */
 	if (a->status / 100 != 2 || a->body_len == 0 ||
 	    memmem(a->body, a->body_len, "files", 5) == NULL)
 		return 0;
-	if ((rc = view_open(&view, a, &clean)) == 0)
-		rc = artifacts_list_links(p, &view, v);
-	buf_done(&clean);
-	return rc;
+
+	const int rc = view_open(&view, a, &clean);
+
+	if (rc != 0)
+		return rc;
+	return artifacts_list_links(p, &view, v);
 }

@@ -477,8 +477,8 @@ int	batch_holds(const struct predicates *, const struct view *);
 struct jtext	batch_value(const struct selectors *, const struct view *);
 /* The sum of the counts; -1 if there is none. */
 int64_t	batch_count(const struct selectors *, const struct view *);
-/* Appends a comma and a member, unless text is NULL or empty. */
-int	batch_put_text(struct buf *, const char *name, const char *text);
+/* Appends a member, unless text is NULL or empty. */
+void	batch_put_text(struct buf *, const char *name, const char *text);
 
 /* ---- find.c ------------------------------------------------------------- */
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "common/err.h"
+#include "common/scope.h"
 #include "provider/json.h"
 #include "provider/parts.h"
 
@@ -105,18 +106,16 @@ int
 picture_stream_is_asked(const struct provider *p,
     const struct task_context *task)
 {
-	struct buf clean;
-	int rc = 0;
-
 	if (task->input == NULL ||
 	    memmem(task->input, task->input_len, "stream", 6) == NULL)
 		return 0;
-	buf_init(&clean, 6 * task->input_len + 64);
-	rc = jtext_clean(task->input, task->input_len, &clean);
-	if (rc == 0)
-		rc = is_asked(p, task->model, jtext_of(&clean));
-	else if (rc != PO_ENOMEM)
-		rc = 0;		/* building the request reports that */
-	buf_done(&clean);
-	return rc;
+
+	SCOPED_BUF struct buf clean = { .max = 6 * task->input_len + 64 };
+	const int rc = jtext_clean(task->input, task->input_len, &clean);
+
+	if (rc == PO_ENOMEM)
+		return rc;
+	if (rc != 0)
+		return 0;	/* building the request reports that */
+	return is_asked(p, task->model, jtext_of(&clean));
 }

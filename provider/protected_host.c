@@ -8,9 +8,11 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/codec.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 
 /* Stored identities depend on this, so it must never change. */
 #define ONLY_CREDENTIALS \
@@ -37,8 +39,9 @@ int
 protected_host_put(struct buf *key, const char *name, const char *digest,
     const char *value)
 {
-	return buf_printf(key, ",%s=%s=", name, digest) != 0 ? PO_ENOMEM :
-	    codec_put_percent(key, value, strlen(value), CODEC_COMPONENT);
+	if (buf_printf(key, ",%s=%s=", name, digest) != 0)
+		return PO_ENOMEM;
+	return codec_put_percent(key, value, strlen(value), CODEC_COMPONENT);
 }
 
 /* The next item that begins with len bytes of text, or NULL. */
@@ -157,25 +160,33 @@ add_parameter(struct request *r, const char *item, const char *value)
 	return 0;
 }
 
+static void
+free_secret_text(char **text)
+{
+	mem_free_secret(*text, strlen(text_or_empty(*text)));
+}
+
 static int
 add_header(struct request *r, const char *item, const char *value)
 {
-	char	*text = codec_decode_percent(value, strcspn(value, ","), NULL);
-	char	**list;
-	size_t	 n = 0;
+	SCOPED(free_secret_text) char *text =
+	    codec_decode_percent(value, strcspn(value, ","), NULL);
+	size_t n = 0;
 
+	if (text == NULL)
+		return PO_ENOMEM;
 	while (r->headers[n] != NULL)
 		n++;
-	list = text != NULL ? mem_grow((void *)r->headers, n + 3,
-	    sizeof(*list)) : NULL;
-	if (list != NULL) {
-		r->headers = list;
-		list[n] = mem_printf("%.*s: %.*s", (int)name_len(item) - 1,
-		    item, (int)strcspn(text, "\r\n"), text);
-		list[n + 1] = list[n + 2] = NULL;
-	}
-	mem_free_secret(text, text != NULL ? strlen(text) : 0);
-	return list != NULL && list[n] != NULL ? 0 : PO_ENOMEM;
+
+	char **list = mem_grow((void *)r->headers, n + 3, sizeof(*list));
+
+	if (list == NULL)
+		return PO_ENOMEM;
+	r->headers = list;
+	list[n] = mem_printf("%.*s: %.*s", (int)name_len(item) - 1, item,
+	    (int)strcspn(text, "\r\n"), text);
+	list[n + 1] = list[n + 2] = NULL;
+	return list[n] != NULL ? 0 : PO_ENOMEM;
 }
 
 /*
@@ -190,25 +201,32 @@ resolve(const char *key, const char *reference)
 	if (item != NULL || protected_host_may_be_input(reference))
 		return item;
 	item = find(key, reference, name_len(reference));
-	return item != NULL && find(item, reference, name_len(reference)) ==
-	    NULL ? item : NULL;
+	if (item == NULL || find(item, reference, name_len(reference)) != NULL)
+		return NULL;
+	return item;
 }
 
 int
 protected_host_restore(const char *key, const char *references,
     struct request *r)
 {
-	const char	*item, *value;
-	int		 rc = 0;
-
-	for (const char *at = references; rc == 0 && *at != '\0' && *at != '\n';
+	for (const char *at = references; *at != '\0' && *at != '\n';
 	    at = skip_reference(at)) {
-		if ((item = resolve(key, at)) == NULL)
+		const char *item = resolve(key, at);
+
+		if (item == NULL)
 			return PO_EINVAL;
-		value = item + reference_len(item);
+
+		const char *value = item + reference_len(item);
+		int rc;
+
 		value += *value == '=';
-		rc = (*item == '?' ? add_parameter : add_header)(r, item,
-		    value);
+		if (*item == '?')
+			rc = add_parameter(r, item, value);
+		else
+			rc = add_header(r, item, value);
+		if (rc != 0)
+			return rc;
 	}
-	return rc;
+	return 0;
 }

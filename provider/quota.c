@@ -9,6 +9,8 @@
  */
 #include "provider/quota.h"
 
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -67,7 +69,7 @@ reset_ms(const char *text, int64_t now)
 		return n;
 	if (time_parse(text, &n) != 0 || n > now + RESET_MAX_MS / 1000)
 		return -1;
-	return n > now ? (n - now) * 1000 : 1000;
+	return MAX(n - now, 1) * 1000;
 }
 
 static int64_t
@@ -81,7 +83,8 @@ usage(const struct answer *a, const char *member)
 		return 0;
 	for (at += strlen(member); at < end && n < COUNT_MAX &&
 	    (*at == ' ' || (*at >= '0' && *at <= '9')); at++)
-		n = *at == ' ' ? n : n * 10 + *at - '0';
+		if (*at != ' ')
+			n = n * 10 + *at - '0';
 	return n;
 }
 
@@ -95,11 +98,14 @@ weight(const struct answer *a, const char *name, size_t request_len)
 		return 1;
 	if (strcasestr(name, "output") != NULL)
 		return 1 + usage(a, "\"output_tokens\":");
-	if ((n = usage(a, "\"total_tokens\":")) == 0)
-		n = usage(a, "\"input_tokens\":") +
-		    (strcasestr(name, "input") != NULL ? 0 :
-		    usage(a, "\"output_tokens\":"));
-	return n > 0 ? n : 1 + (int64_t)request_len / TOKEN_BYTES;
+	if ((n = usage(a, "\"total_tokens\":")) == 0) {
+		n = usage(a, "\"input_tokens\":");
+		if (strcasestr(name, "input") == NULL)
+			n += usage(a, "\"output_tokens\":");
+	}
+	if (n > 0)
+		return n;
+	return 1 + (int64_t)request_len / TOKEN_BYTES;
 }
 
 static bool
@@ -122,9 +128,12 @@ read_one(const struct answer *a, const char *header, size_t request_len,
 	else if (strcasestr(name, "day") != NULL ||
 	    strcasestr(name, "month") != NULL)
 		return false;
+	else if (strcasestr(name, "minute") != NULL)
+		q->reset_ms = 60000;
+	else if (strcasestr(name, "-10-second") != NULL)
+		q->reset_ms = 10000;
 	else
-		q->reset_ms = strcasestr(name, "minute") != NULL ? 60000 :
-		    strcasestr(name, "-10-second") != NULL ? 10000 : 1000;
+		q->reset_ms = 1000;
 	each = weight(a, name, request_len);
 	if (!read_count(sibling(a, name, "limit"), &q->limit))
 		q->limit = LIMIT_UNKNOWN * each;

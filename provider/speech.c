@@ -3,11 +3,16 @@
  */
 #include "provider/speech.h"
 
+#include <sys/param.h>
+
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/num.h"
 #include "common/pcm.h"
+#include "common/scope.h"
 #include "provider/json.h"
 
 enum { OPENAI_RATE = 24000, TYPE_MAX = 128, INPUT_MAX = 1 << 20 };
@@ -32,14 +37,16 @@ rate_in_input(struct jtext input, const char *model)
 	int64_t		 n;
 
 	json_copy(json_at(input, "output_format"), format, sizeof(format));
-	if (strncmp(format, "pcm_", 4) == 0)
-		return num_parse_i64(format + 4, 1, PCM_RATE_MAX, &n) == 0 ?
-		    n : 0;
+	if (strncmp(format, "pcm_", 4) == 0) {
+		if (num_parse_i64(format + 4, 1, PCM_RATE_MAX, &n) != 0)
+			return 0;
+		return n;
+	}
 	json_copy(json_at(input, "response_format/mime_type"), format,
 	    sizeof(format));
 	rate = json_at(input, "response_format/sample_rate");
 	if (pcm_from_type(format, &(struct pcm){ 0 }))
-		return json_count(rate) > 0 ? json_count(rate) : 0;
+		return MAX(json_count(rate), 0);
 	if (jtext_is(json_at(input, "response_format"), "pcm") ||
 	    jtext_is(json_at(input, "audio/format"), "pcm16"))
 		return is_openai_model(model) ? OPENAI_RATE : 0;
@@ -50,16 +57,14 @@ rate_in_input(struct jtext input, const char *model)
 static int64_t
 requested_rate(const struct task_context *task)
 {
-	struct buf	 clean;
-	int64_t		 rate = -1;
-
 	if (task == NULL || task->input == NULL || task->input_len > INPUT_MAX)
 		return -1;
-	buf_init(&clean, 6 * task->input_len + 64);
-	if (jtext_clean(task->input, task->input_len, &clean) == 0)
-		rate = rate_in_input(jtext_of(&clean), task->model);
-	buf_done(&clean);
-	return rate;
+
+	SCOPED_BUF struct buf clean = { .max = 6 * task->input_len + 64 };
+
+	if (jtext_clean(task->input, task->input_len, &clean) != 0)
+		return -1;
+	return rate_in_input(jtext_of(&clean), task->model);
 }
 
 void
@@ -73,8 +78,8 @@ speech_describe(struct artifact *a, const char *said, struct jtext part,
 	int64_t		 asked;
 	bool		 is_stated;
 
-	(void)snprintf(type, sizeof(type), "%s", said != NULL ? said : "");
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	(void)strlcpy(type, text_or_empty(said), sizeof(type));
+	for (size_t i = 0; i < countof(names); i++)
 		json_copy(jtext_child(part, names[i]), type, sizeof(type));
 	is_stated = pcm_from_type(type, &pcm);
 	if (!is_stated && type[0] != '\0' &&

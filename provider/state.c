@@ -6,9 +6,11 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "provider/parts.h"
 
@@ -27,69 +29,63 @@ state_can_set(const struct selectors *list)
 }
 
 /* Google's status is "done": true, and in JavaScript "false" is true. */
-static int
+static void
 put_value(struct buf *out, const char *text)
 {
 	if (strcmp(text, "true") == 0 || strcmp(text, "false") == 0)
-		return buf_puts(out, text);
-	return text_put_json(out, text, strlen(text));
+		buf_puts(out, text);
+	else
+		text_put_json(out, text, strlen(text));
 }
 
 /* Appends the value inside one object for each segment from depth on. */
-static int
+static void
 put_nested(struct buf *out, const struct selector *at, size_t depth,
     const char *text)
 {
-	int	 rc = 0;
-
-	for (size_t i = depth; rc == 0 && i < at->count; i++) {
-		rc = buf_putc(out, '{');
-		if (rc == 0)
-			rc = text_put_json(out, at->segments[i],
-			    strlen(at->segments[i]));
-		if (rc == 0)
-			rc = buf_putc(out, ':');
+	for (size_t i = depth; i < at->count; i++) {
+		buf_putc(out, '{');
+		text_put_json(out, at->segments[i], strlen(at->segments[i]));
+		buf_putc(out, ':');
 	}
-	if (rc == 0)
-		rc = put_value(out, text);
-	for (size_t i = depth; rc == 0 && i < at->count; i++)
-		rc = buf_putc(out, '}');
-	return rc;
+	put_value(out, text);
+	for (size_t i = depth; i < at->count; i++)
+		buf_putc(out, '}');
 }
 
 /* Replaces or adds one member of clean JSON, and keeps all others. */
 static int
 set_member(struct buf *json, const struct selector *at, const char *text)
 {
-	const char	*start = buf_text(json), *rest;
-	struct jtext	 place = jtext_of(json), child;
-	struct buf	 next;
-	size_t		 depth;
-	int		 rc;
+	const char *start = buf_text(json);
+	struct jtext place = jtext_of(json);
+	size_t depth = 0;
 
-	for (depth = 0; depth < at->count; depth++) {
-		child = jtext_child(place, at->segments[depth]);
+	for (; depth < at->count; depth++) {
+		const struct jtext child =
+		    jtext_child(place, at->segments[depth]);
+
 		if (child.at == NULL)
 			break;
 		place = child;
 	}
-	rest = place.at + place.len;
-	buf_init(&next, json->max);
-	rc = buf_put(&next, start, (size_t)(place.at - start));
-	if (rc == 0)
-		rc = put_nested(&next, at, depth, text);
+
+	struct buf next = { .max = json->max };
+	const char *rest = place.at + place.len;
+
+	buf_put(&next, start, (size_t)(place.at - start));
+	put_nested(&next, at, depth, text);
 	/* The existing members follow in place of the last brace. */
-	if (rc == 0 && depth < at->count &&
+	if (buf_status(&next) == 0 && depth < at->count &&
 	    jtext_type(place) == JTEXT_OBJECT && !jtext_is_empty(place)) {
 		buf_truncate(&next, buf_left(&next) - 1);
-		rc = buf_putc(&next, ',');
+		buf_putc(&next, ',');
 		rest = place.at + 1;
 	}
-	if (rc == 0)
-		rc = buf_puts(&next, rest);
+	buf_puts(&next, rest);
 	buf_done(json);
 	*json = next;
-	return rc;
+	return buf_status(json);
 }
 
 static int
@@ -104,12 +100,11 @@ set_first(struct buf *json, const struct selectors *list, const char *text)
 static int
 set_url(struct buf *json, size_t nth, const char *base, struct scope *scope)
 {
-	const struct provider	*p = scope->provider;
-	const struct saved_urls	*saved = &p->submit_rules.saved_urls;
-	const struct templates	*urls = &p->cancel.urls;
-	struct buf		 url;
-	size_t			 i = 0;
-	int			 rc;
+	const struct provider *p = scope->provider;
+	const struct saved_urls *saved = &p->submit_rules.saved_urls;
+	const struct templates *urls = &p->cancel.urls;
+	SCOPED_BUF struct buf url = { .max = (size_t)2 * PROVIDER_URL_MAX };
+	size_t i = 0;
 
 	if (strcmp(saved->v[nth].name, "poll_url") == 0)
 		urls = &p->poll.urls;
@@ -119,14 +114,14 @@ set_url(struct buf *json, size_t nth, const char *base, struct scope *scope)
 		i++;
 	if (i == urls->count || saved->v[nth].selector.count == 0)
 		return 0;
-	buf_init(&url, (size_t)2 * PROVIDER_URL_MAX);
-	rc = buf_puts(&url, base);
-	if (rc == 0)
-		rc = template_expand(&urls->v[i], TEMPLATE_URL, scope, &url);
-	if (rc == 0)
-		rc = set_member(json, &saved->v[nth].selector, buf_text(&url));
-	buf_done(&url);
-	return rc == PO_ENOMEM ? rc : 0;
+	if (buf_puts(&url, base) != 0)
+		return PO_ENOMEM;
+
+	const int rc = template_expand(&urls->v[i], TEMPLATE_URL, scope, &url);
+
+	if (rc != 0)
+		return rc == PO_ENOMEM ? rc : 0;
+	return set_member(json, &saved->v[nth].selector, buf_text(&url));
 }
 
 static int
@@ -150,31 +145,39 @@ set_status(struct buf *json, const struct poll_rules *rules,
 	    w->v[s->is_begun ? w->count - 1 : 0]);
 }
 
+static int
+write_state(const struct served_state *s, struct scope *scope, struct buf *out)
+{
+	const struct provider *p = scope->provider;
+	int rc;
+
+	if (s->body == NULL && p->gateway.pending.body != NULL)
+		rc = body_expand(p->gateway.pending.body, scope, out);
+	else
+		rc = buf_puts(out, text_or(s->body, "{}"));
+	if (rc != 0)
+		return rc;
+	if (s->body == NULL && (rc = set_status(out, &p->poll_rules, s)) != 0)
+		return rc;
+	if ((rc = set_first(out, &p->poll_rules.id, s->id)) != 0)
+		return rc;
+	if ((rc = set_first(out, &p->submit_rules.id, s->id)) != 0)
+		return rc;
+	for (size_t i = 0; i < p->submit_rules.saved_urls.count; i++)
+		if ((rc = set_url(out, i, s->base, scope)) != 0)
+			return rc;
+	return 0;
+}
+
 int
 provider_write_state(const struct provider *p, const struct served_state *s,
     struct buf *out)
 {
 	const struct task_context task = { .request_id = s->id,
-				    .model = s->model != NULL ? s->model : "",
-				    .marked_us = s->now_s * 1000000 };
-	const size_t		 nurls = p->submit_rules.saved_urls.count;
-	struct scope		 scope = { .provider = p, .task = &task };
-	int			 rc;
+	    .model = text_or_empty(s->model), .marked_us = s->now_s * 1000000 };
+	struct scope scope = { .provider = p, .task = &task };
+	const int rc = write_state(s, &scope, out);
 
-	if (s->body != NULL)
-		rc = buf_puts(out, s->body);
-	else if (p->gateway.pending.body != NULL)
-		rc = body_expand(p->gateway.pending.body, &scope, out);
-	else
-		rc = buf_puts(out, "{}");
-	if (rc == 0 && s->body == NULL)
-		rc = set_status(out, &p->poll_rules, s);
-	if (rc == 0)
-		rc = set_first(out, &p->poll_rules.id, s->id);
-	if (rc == 0)
-		rc = set_first(out, &p->submit_rules.id, s->id);
-	for (size_t i = 0; rc == 0 && i < nurls; i++)
-		rc = set_url(out, i, s->base, &scope);
 	mem_free(scope.error);
 	return rc;
 }

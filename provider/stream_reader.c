@@ -8,8 +8,10 @@
 
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "provider/parts.h"
 #include "provider/unlisted_api.h"
 
@@ -49,59 +51,65 @@ is_kept(struct jtext v)
 	return !jtext_is_empty(v) && v.len <= MEMBER_MAX;
 }
 
-static int
+static void
 put_key(struct buf *out, struct jtext key)
 {
-	return buf_printf(out, "%s%.*s:", buf_text(out)[buf_left(out) - 1] ==
-	    '{' ? "" : ",", (int)key.len, key.at);
+	const size_t len = buf_left(out);
+
+	if (len > 0 && buf_text(out)[len - 1] != '{')
+		buf_putc(out, ',');
+	buf_printf(out, "%.*s:", (int)key.len, key.at);
 }
 
 /* Appends the members of from, unless over has a value that replaces them. */
-static int
+static void
 put_members(struct buf *out, struct jtext from, struct jtext over)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, v;
-	int			 rc = 0, n = 0;
+	struct jtext_iter it;
+	struct jtext key, v;
 
 	jtext_iter_init(&it, from);
-	while (rc == 0 && n++ < MEMBERS_MAX && jtext_iter_next(&it, &key, &v))
-		if (is_kept(v) && !is_kept(member_of(over, key)) &&
-		    (rc = put_key(out, key)) == 0)
-			rc = buf_put(out, v.at, v.len);
-	return rc;
+	for (int n = 0; n < MEMBERS_MAX && jtext_iter_next(&it, &key, &v); n++)
+		if (is_kept(v) && !is_kept(member_of(over, key))) {
+			put_key(out, key);
+			buf_put(out, v.at, v.len);
+		}
 }
 
-static int
+static void
 put_merged(struct buf *out, struct jtext old, struct jtext new)
 {
-	if (jtext_type(old) != JTEXT_OBJECT || jtext_type(new) != JTEXT_OBJECT)
-		return buf_put(out, new.at, new.len);
-	return buf_putc(out, '{') == 0 && put_members(out, old, new) == 0 &&
-	    put_members(out, new, (struct jtext){ 0 }) == 0 ?
-	    buf_putc(out, '}') : PO_ENOMEM;
+	if (jtext_type(old) != JTEXT_OBJECT ||
+	    jtext_type(new) != JTEXT_OBJECT) {
+		buf_put(out, new.at, new.len);
+		return;
+	}
+	buf_putc(out, '{');
+	put_members(out, old, new);
+	put_members(out, new, (struct jtext){});
+	buf_putc(out, '}');
 }
 
 /* Merges an object, less one value, into the summary, two levels deep. */
 static int
 merge(struct stream_reader *s, struct jtext new, struct jtext except)
 {
-	struct jtext		 old = { 0 }, key, v;
-	struct jtext_iter	 it;
-	struct buf		 out;
-	int			 rc, n = 0;
+	struct buf out = { .max = SUMMARY_MAX };
+	struct jtext old = {}, key, v;
+	struct jtext_iter it;
 
 	if (buf_left(&s->summary) > 0)
 		old = jtext_of(&s->summary);
-	buf_init(&out, SUMMARY_MAX);
-	if ((rc = buf_putc(&out, '{')) == 0)
-		rc = put_members(&out, old, new);
+	buf_putc(&out, '{');
+	put_members(&out, old, new);
 	jtext_iter_init(&it, new);
-	while (rc == 0 && n++ < MEMBERS_MAX && jtext_iter_next(&it, &key, &v))
-		if (is_kept(v) && v.at != except.at &&
-		    (rc = put_key(&out, key)) == 0)
-			rc = put_merged(&out, member_of(old, key), v);
-	if (rc != 0 || buf_putc(&out, '}') != 0) {
+	for (int n = 0; n < MEMBERS_MAX && jtext_iter_next(&it, &key, &v); n++)
+		if (is_kept(v) && v.at != except.at) {
+			put_key(&out, key);
+			put_merged(&out, member_of(old, key), v);
+		}
+	buf_putc(&out, '}');
+	if (buf_status(&out) != 0) {
 		buf_done(&out);
 		return PO_ENOMEM;
 	}
@@ -144,36 +152,42 @@ has_usage(struct jtext object)
 static int
 add_event(struct stream_reader *s, struct jtext event)
 {
-	const struct stream_rules	*rules = &s->provider->stream_rules;
-	const char			*no_headers[] = { NULL };
-	const struct answer		 ok = { .status = 200,
-					    .headers = no_headers };
-	const struct view		 view = { .answer = &ok,
-					    .body = event };
-	struct rule			 done = { 0 }, failed = { 0 };
-	struct rule			 stop = { 0 };
-	struct jtext			 inner;
-	int64_t				 tokens;
-	bool				 is_usage;
-	int				 rc;
+	const struct stream_rules *rules = &s->provider->stream_rules;
+	const char *no_headers[] = { NULL };
+	const struct answer ok = { .status = 200, .headers = no_headers };
+	const struct view view = { .answer = &ok, .body = event };
+	struct rule done = {}, failed = {}, stop = {};
 
 	if (jtext_type(event) != JTEXT_OBJECT)
 		return 0;
-	if ((rc = predicates_any(&rules->done, &view, "stream.done_if",
-	    &done)) != 0 || (rc = predicates_any(&rules->failed, &view,
-	    "stream.failed_if", &failed)) != 0 || (rc = predicates_any(
-	    &rules->stop, &view, "stream.stop_if", &stop)) != 0)
+
+	int rc = predicates_any(&rules->done, &view, "stream.done_if", &done);
+
+	if (rc != 0)
+		return rc;
+	rc = predicates_any(&rules->failed, &view, "stream.failed_if", &failed);
+	if (rc != 0)
+		return rc;
+	rc = predicates_any(&rules->stop, &view, "stream.stop_if", &stop);
+	if (rc != 0)
 		return rc;
 	s->is_done |= done.key != NULL;
 	s->is_failed |= failed.key != NULL;
 	s->is_at_end = done.key != NULL || failed.key != NULL;
-	inner = unwrap(&rules->unwrap, &view);
-	if ((rc = artifacts_list_links(s->provider, &view, &s->links)) != 0 ||
-	    (inner.at != NULL && (rc = artifacts_list_links(s->provider,
-	    &(struct view){ .answer = &ok, .body = inner }, &s->links)) != 0))
+
+	const struct jtext inner = unwrap(&rules->unwrap, &view);
+	const struct view inner_view = { .answer = &ok, .body = inner };
+
+	if ((rc = artifacts_list_links(s->provider, &view, &s->links)) != 0)
 		return rc;
-	tokens = text_tokens(event);
-	is_usage = has_usage(event) || has_usage(inner);
+	if (inner.at != NULL)
+		rc = artifacts_list_links(s->provider, &inner_view, &s->links);
+	if (rc != 0)
+		return rc;
+
+	const int64_t tokens = text_tokens(event);
+	const bool is_usage = has_usage(event) || has_usage(inner);
+
 	if (tokens > 0)
 		fees_forget_zeros(&s->fees);
 	fees_scan(&s->fees, event);
@@ -184,51 +198,46 @@ add_event(struct stream_reader *s, struct jtext event)
 	s->has_usage = is_usage || (s->has_usage && tokens == 0);
 	if (buf_left(&s->summary) > 0 && !s->is_at_end && !is_usage)
 		return 0;
-	if (inner.at != NULL)
-		rc = merge(s, inner, (struct jtext){ 0 });
-	return rc == 0 ? merge(s, event, inner) : rc;
+	if (inner.at != NULL && merge(s, inner, (struct jtext){}) != 0)
+		return PO_ENOMEM;
+	return merge(s, event, inner);
 }
 
 int
 stream_reader_add(struct stream_reader *s, const char *data, size_t len)
 {
-	struct buf	 clean;
-	int		 rc;
-
 	if (len >= 6 && memcmp(data, "[DONE]", 6) == 0) {
 		s->is_done = s->is_at_end = s->is_stopped = true;
 		return 0;
 	}
-	buf_init(&clean, 6 * len + 64);
-	if ((rc = jtext_clean(data, len, &clean)) == 0)
+
+	SCOPED_BUF struct buf clean = { .max = 6 * len + 64 };
+	int rc = jtext_clean(data, len, &clean);
+
+	if (rc == 0)
 		rc = add_event(s, jtext_of(&clean));
-	buf_done(&clean);
 	return rc == PO_ENOMEM ? rc : 0;
 }
 
 int
 stream_reader_add_array(struct stream_reader *s, const char *json, size_t len)
 {
-	struct jtext_iter	 it;
-	struct jtext		 event;
-	struct buf		 clean;
-	int			 rc;
+	SCOPED_BUF struct buf clean = { .max = 6 * len + 64 };
+	struct jtext_iter it;
+	struct jtext event;
+	int rc = jtext_clean(json, len, &clean);
 
-	buf_init(&clean, 6 * len + 64);
-	if ((rc = jtext_clean(json, len, &clean)) == 0) {
+	if (rc == 0)
 		jtext_iter_init(&it, jtext_of(&clean));
-		while (rc == 0 && jtext_iter_next(&it, NULL, &event))
-			rc = add_event(s, event);
-	}
-	buf_done(&clean);
+	while (rc == 0 && jtext_iter_next(&it, NULL, &event))
+		rc = add_event(s, event);
 	return rc == PO_ENOMEM ? rc : 0;
 }
 
 struct answer
 stream_reader_answer(const struct stream_reader *s, const struct answer *a)
 {
-	const char	*body = buf_left(&s->summary) > 0 ?
-			    buf_text(&s->summary) : "{}";
+	const char	*body = text_filled_or(buf_text(&s->summary), "{}");
 
 	return (struct answer){ .status = a->status, .headers = a->headers,
 	    .body = body, .body_len = strlen(body) };
@@ -258,6 +267,18 @@ has_used_tools(const struct stream_reader *s)
 	return false;
 }
 
+/* Keeps the message and the body of an error. */
+static int
+read_error(const struct provider *p, const struct view *view,
+    struct submit_verdict *ret)
+{
+	const int rc = view_error(&p->submit_rules.error, view, &ret->error);
+
+	if (rc != 0)
+		return rc;
+	return view_refusal(view, &ret->refusal);
+}
+
 int
 stream_reader_verdict(const struct stream_reader *s,
     const struct task_context *task,
@@ -280,30 +301,33 @@ stream_reader_verdict(const struct stream_reader *s,
 			    &ret->rule);
 		ret->class = ret->rule.key != NULL ? SUBMIT_THROTTLED :
 		    SUBMIT_FAILED;
-		if (rc == 0 && (rc = view_error(&p->submit_rules.error, &view,
-		    &ret->error)) == 0)
-			rc = view_refusal(&view, &ret->refusal);
-		if (ret->class == SUBMIT_THROTTLED)
+		if (rc != 0)
+			return rc;
+		rc = read_error(p, &view, ret);
+		if (rc != 0 || ret->class == SUBMIT_THROTTLED)
 			return rc;
 	} else if (!s->is_done && !provider_is_unlisted(p)) {
 		ret->class = SUBMIT_UNKNOWN;
 		ret->reason = mem_strdup("stream_incomplete");
 		return ret->reason != NULL ? 0 : PO_ENOMEM;
-	} else if (s->arrived == 0 && ((rc = predicates_any(
-	    &p->submit_rules.preds[SUBMIT_REJECTED], &view,
-	    "submit.rejected_if", &ret->rule)) != 0 || ret->rule.key != NULL)) {
-		ret->class = SUBMIT_REJECTED;
-		if (rc == 0 && (rc = view_error(&p->submit_rules.error, &view,
-		    &ret->error)) == 0)
-			rc = view_refusal(&view, &ret->refusal);
-		return rc;
+	} else if (s->arrived == 0) {
+		rc = predicates_any(&p->submit_rules.preds[SUBMIT_REJECTED],
+		    &view, "submit.rejected_if", &ret->rule);
+		if (rc != 0 || ret->rule.key != NULL)
+			ret->class = SUBMIT_REJECTED;
+		if (rc != 0)
+			return rc;
+		if (ret->rule.key != NULL)
+			return read_error(p, &view, ret);
 	}
 	/* Usage from before the output says little about a failed stream. */
-	if (rc == 0 && p->cost.at != NULL && (!s->is_failed || s->has_usage))
+	if (p->cost.at != NULL && (!s->is_failed || s->has_usage))
 		rc = cost_of(p, task, &view, !s->is_failed, &ret->cost,
 		    &ret->currency, &ret->estimate);
-	if (rc == 0 && s->is_failed && s->arrived == 0 && ret->cost == NULL &&
+	if (rc != 0)
+		return rc;
+	if (s->is_failed && s->arrived == 0 && ret->cost == NULL &&
 	    !has_used_tools(s))
-		rc = cost_waive(p, &view, &ret->cost, &ret->currency);
-	return rc;
+		return cost_waive(p, &view, &ret->cost, &ret->currency);
+	return 0;
 }

@@ -5,11 +5,13 @@
 
 #include <fnmatch.h>
 #include <regex.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "provider/auth_token.h"
 #include "provider/batch/lines.h"
 #include "provider/json.h"
@@ -59,47 +61,55 @@ static const struct {
 static int
 set_fixed(struct desc *to)
 {
-	size_t	 n;
-	int	 rc = 0;
+	for (size_t i = 0; i < countof(fixed); i++) {
+		size_t n = 0;
 
-	for (size_t i = 0; rc == 0 && i < sizeof(fixed) / sizeof(*fixed); i++) {
-		for (n = 0; fixed[i].values[n] != NULL;)
+		while (fixed[i].values[n] != NULL)
 			n++;
-		rc = desc_set(to, fixed[i].key, fixed[i].values, n, NULL, 0);
+
+		const int rc = desc_set(to, fixed[i].key, fixed[i].values, n,
+		    NULL, 0);
+
+		if (rc != 0)
+			return rc;
 	}
-	return rc;
+	return 0;
 }
 
 static int
 copy_keys(const struct desc *from, struct desc *to)
 {
-	const struct desc_item	*item;
-	int			 rc = 0;
+	for (size_t i = 0; i < countof(copied); i++) {
+		const struct desc_item *item = desc_find(from, copied[i]);
 
-	for (size_t i = 0; rc == 0 && i < sizeof(copied) / sizeof(*copied); i++)
-		if ((item = desc_find(from, copied[i])) != NULL)
-			rc = desc_set(to, item->key,
-			    (const char *const *)item->values, item->nvalues,
-			    item->file, item->line);
-	return rc;
+		if (item == NULL)
+			continue;
+
+		const int rc = desc_set(to, item->key,
+		    (const char *const *)item->values, item->nvalues,
+		    item->file, item->line);
+
+		if (rc != 0)
+			return rc;
+	}
+	return 0;
 }
 
 /* The gateway leads the URLs that a provider saves through itself. */
 static int
 set_link(const struct desc *from, struct desc *to)
 {
-	const struct desc_item	*link = desc_find(from, "gateway.link");
-	char			*saved;
-	int			 rc;
+	const struct desc_item *link = desc_find(from, "gateway.link");
 
 	if (link == NULL || link->nvalues != 1)
 		return 0;
-	if ((saved = mem_printf("result_url=%s", link->values[0])) == NULL)
+
+	SCOPED_TEXT char *saved = mem_printf("result_url=%s", link->values[0]);
+
+	if (saved == NULL)
 		return PO_ENOMEM;
-	rc = desc_set(to, "submit.save", (const char *[]){ saved }, 1,
+	return desc_set(to, "submit.save", (const char *[]){ saved }, 1,
 	    link->file, link->line);
-	mem_free(saved);
-	return rc;
 }
 
 /*
@@ -112,25 +122,34 @@ set_protected(const struct provider *p, struct desc *to)
 	static const char *const names[] = { "x-payonce-origin", "Accept",
 	    "Model", "X-Microsoft-OutputFormat" };
 
-	return !provider_is_protected(p) ? 0 : desc_set(to, "gateway.headers",
-	    names, sizeof(names) / sizeof(*names), NULL, 0);
+	if (!provider_is_protected(p))
+		return 0;
+	return desc_set(to, "gateway.headers", names, countof(names), NULL, 0);
 }
 
 int
 unlisted_api_describe(const struct provider *p, const struct desc *from,
     const char *account, struct desc **ret)
 {
-	char	*name = mem_printf("%s" UNLISTED_PROVIDER, account);
-	int	 rc = name != NULL ? desc_new(name, ret) : PO_ENOMEM;
+	SCOPED_TEXT char *name = mem_printf("%s" UNLISTED_PROVIDER, account);
 
-	mem_free(name);
-	if (rc == 0 && (rc = set_fixed(*ret)) == 0 &&
-	    (rc = copy_keys(from, *ret)) == 0 &&
-	    (rc = set_protected(p, *ret)) == 0 &&
-	    (rc = set_link(from, *ret)) == 0)
-		rc = desc_set(*ret, "key",
-		    (const char *[]){ provider_secret_name(p) }, 1, NULL, 0);
-	return rc;
+	if (name == NULL)
+		return PO_ENOMEM;
+
+	int rc = desc_new(name, ret);
+
+	if (rc != 0)
+		return rc;
+	if ((rc = set_fixed(*ret)) != 0)
+		return rc;
+	if ((rc = copy_keys(from, *ret)) != 0)
+		return rc;
+	if ((rc = set_protected(p, *ret)) != 0)
+		return rc;
+	if ((rc = set_link(from, *ret)) != 0)
+		return rc;
+	return desc_set(*ret, "key",
+	    (const char *[]){ provider_secret_name(p) }, 1, NULL, 0);
 }
 
 bool
@@ -180,8 +199,9 @@ unlisted_api_classify(const struct provider *p, const char *method,
 	    fnmatch(CREDENTIALS, path, FNM_EXTMATCH) == 0 ||
 	    (provider_is_protected(p) && auth_token_is_path(path)))
 		return UNLISTED_LIVE;
-	return matches(&p->gateway.costless, path) ? UNLISTED_COSTLESS :
-	    UNLISTED_PAID;
+	if (matches(&p->gateway.costless, path))
+		return UNLISTED_COSTLESS;
+	return UNLISTED_PAID;
 }
 
 bool
@@ -207,26 +227,27 @@ int
 unlisted_api_find_uploads(const struct provider *p, const char *method,
     const char *url, char **ret)
 {
-	const char	*path = skip_version(p, url);
-	char		 request[PROVIDER_URL_MAX], pattern[PROVIDER_URL_MAX];
-	struct buf	 lines;
-	int		 rc = 0;
+	const char *path = skip_version(p, url);
+	char request[PROVIDER_URL_MAX], pattern[PROVIDER_URL_MAX];
+	SCOPED_BUF struct buf lines = { .max = RULES_MAX };
 
 	(void)snprintf(request, sizeof(request), "%s %.*s", method,
 	    (int)strcspn(path, "?"), path);
-	buf_init(&lines, RULES_MAX);
-	for (size_t i = 0; rc == 0 && i < p->gateway.uploads.count; i++) {
-		const char	*rule = p->gateway.uploads.v[i];
-		const char	*end = strchrnul(strchr(rule, '/'), ' ');
+	for (size_t i = 0; i < p->gateway.uploads.count; i++) {
+		const char *rule = p->gateway.uploads.v[i];
+		const char *end = strchrnul(strchr(rule, '/'), ' ');
 
 		(void)snprintf(pattern, sizeof(pattern), "%.*s",
 		    (int)(end - rule), rule);
 		if (fnmatch(pattern, request, FNM_PATHNAME) == 0)
-			rc = buf_printf(&lines, "%s\n", rule);
+			buf_printf(&lines, "%s\n", rule);
 	}
-	*ret = rc == 0 && buf_left(&lines) > 0 ? buf_steal(&lines, NULL) : NULL;
-	buf_done(&lines);
-	return rc;
+	*ret = NULL;
+	if (buf_status(&lines) != 0)
+		return PO_ENOMEM;
+	if (buf_left(&lines) > 0)
+		*ret = buf_steal(&lines, NULL);
+	return 0;
 }
 
 bool
@@ -240,23 +261,21 @@ enum unlisted_end
 unlisted_api_read_poll(const struct provider *p, const char *url,
     const struct answer *a)
 {
-	struct view		 view;
-	struct buf		 clean;
-	enum unlisted_end	 end = UNLISTED_NO_FAILURE;
-	char			 state[32] = "";
+	SCOPED_BUF struct buf clean = {};
+	struct view view;
+	char state[32] = "";
 
-	if (view_open(&view, a, &clean) == 0) {
-		json_copy(json_at(view.body, "status"), state, sizeof(state));
-		if (state[0] == '\0')
-			json_copy(json_at(view.body, "metadata/state"), state,
-			    sizeof(state));
-		if (strstr(url, "/batches/") != NULL &&
-		    (batch_holds(&p->batch.full, &view) > 0 ||
-		    batch_holds(&p->batch.invalid, &view) > 0))
-			end = UNLISTED_FAILED_FREE;
-		else if (strcasestr(state, "failed") != NULL)
-			end = UNLISTED_FAILED;
-	}
-	buf_done(&clean);
-	return end;
+	if (view_open(&view, a, &clean) != 0)
+		return UNLISTED_NO_FAILURE;
+	if (strstr(url, "/batches/") != NULL &&
+	    (batch_holds(&p->batch.full, &view) > 0 ||
+	    batch_holds(&p->batch.invalid, &view) > 0))
+		return UNLISTED_FAILED_FREE;
+	json_copy(json_at(view.body, "status"), state, sizeof(state));
+	if (state[0] == '\0')
+		json_copy(json_at(view.body, "metadata/state"), state,
+		    sizeof(state));
+	if (strcasestr(state, "failed") != NULL)
+		return UNLISTED_FAILED;
+	return UNLISTED_NO_FAILURE;
 }

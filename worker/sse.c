@@ -101,8 +101,10 @@ sse_end_line(struct sse *s)
 	int rc = 0;
 
 	/* A name without a colon is a field with an empty value. */
-	if (s->field == SSE_NAME)
-		rc = s->name_len == 0 ? sse_dispatch(s) : sse_begin_value(s);
+	if (s->field == SSE_NAME && s->name_len == 0)
+		rc = sse_dispatch(s);
+	else if (s->field == SSE_NAME)
+		rc = sse_begin_value(s);
 	s->field = SSE_NAME;
 	s->name_len = 0;
 	s->is_past_bom = true;

@@ -16,6 +16,7 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "provider/callback.h"
 #include "transfer/http.h"
 #include "worker/worker.h"
@@ -71,31 +72,42 @@ stop(struct worker *w)
 static int
 build(const struct webhook *h, struct request *r)
 {
-	const long long	 now = (long long)time(NULL);
-	unsigned char	 mac[SHA256_DIGEST_LENGTH];
-	char		 id[SHA256_TEXT], signature[2 * sizeof(mac)], *text;
-	bool		 is_signed;
+	const long long now = (long long)time(NULL);
+	unsigned char mac[SHA256_DIGEST_LENGTH];
+	char id[SHA256_TEXT], signature[2 * sizeof(mac)];
 
-	if (sha256_text(h->job.input, h->job.input_len, id) != 0 || (text =
-	    mem_printf("msg_%.32s.%lld.%s", id, now, h->job.input)) == NULL)
+	if (sha256_text(h->job.input, h->job.input_len, id) != 0)
 		return PO_ENOMEM;
-	is_signed = HMAC(EVP_sha256(), h->key.at, (int)h->key.len,
-	    (unsigned char *)text, strlen(text), mac, NULL) != NULL;
-	mem_free(text);
-	if (!is_signed)
+
+	SCOPED_TEXT char *text = mem_printf("msg_%.32s.%lld.%s", id, now,
+	    h->job.input);
+
+	if (text == NULL || HMAC(EVP_sha256(), h->key.at, (int)h->key.len,
+	    (unsigned char *)text, strlen(text), mac, NULL) == NULL)
 		return PO_ENOMEM;
 	text_base64(mac, sizeof(mac), signature);
 	r->timeout_ms = h->w->timeout_ms;
 	r->body_len = h->job.input_len;
-	return (r->method = mem_strdup("POST")) != NULL &&
-	    (r->url = mem_strdup(h->w->command[0])) != NULL &&
-	    (r->body = mem_strdup(h->job.input)) != NULL &&
-	    (r->headers = mem_array(HEADERS + 1, sizeof(char *))) != NULL &&
-	    (r->headers[0] = mem_printf("webhook-id: msg_%.32s", id)) != NULL &&
-	    (r->headers[1] = mem_printf("webhook-timestamp: %lld", now)) !=
-	    NULL && (r->headers[2] = mem_printf("webhook-signature: v1,%s",
-	    signature)) != NULL && (r->headers[3] = mem_strdup("Content-Type: "
-	    "application/json")) != NULL ? 0 : PO_ENOMEM;
+	r->method = mem_strdup("POST");
+	r->url = mem_strdup(h->w->command[0]);
+	r->body = mem_strdup(h->job.input);
+	r->headers = mem_array(HEADERS + 1, sizeof(char *));
+	if (r->method == NULL || r->url == NULL || r->body == NULL ||
+	    r->headers == NULL)
+		return PO_ENOMEM;
+
+	/* request_done() frees the headers up to the first NULL. */
+	char **list = r->headers;
+
+	if ((list[0] = mem_printf("webhook-id: msg_%.32s", id)) == NULL)
+		return PO_ENOMEM;
+	if ((list[1] = mem_printf("webhook-timestamp: %lld", now)) == NULL)
+		return PO_ENOMEM;
+	list[2] = mem_printf("webhook-signature: v1,%s", signature);
+	if (list[2] == NULL)
+		return PO_ENOMEM;
+	list[3] = mem_strdup("Content-Type: application/json");
+	return list[3] != NULL ? 0 : PO_ENOMEM;
 }
 
 static int

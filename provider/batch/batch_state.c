@@ -3,12 +3,16 @@
  *
  * Rows count as unrun only by a predicate of the provider's file.
  */
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <string.h>
 
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "provider/batch/carrier.h"
 #include "provider/batch/lines.h"
@@ -25,7 +29,9 @@ batch_holds(const struct predicates *list, const struct view *view)
 	struct rule	 rule = { 0 };
 	const int	 rc = predicates_any(list, view, "batch", &rule);
 
-	return rc < 0 ? rc : rule.key != NULL;
+	if (rc < 0)
+		return rc;
+	return rule.key != NULL;
 }
 
 struct jtext
@@ -48,26 +54,24 @@ batch_value(const struct selectors *list, const struct view *view)
 int64_t
 batch_count(const struct selectors *list, const struct view *view)
 {
-	int64_t	 sum = -1, n;
-	char	*text = NULL;
+	int64_t sum = -1;
 
 	for (size_t i = 0; i < list->count; i++) {
-		if (selector_text(&list->v[i], view, &text) != 0)
-			continue;
-		if (num_parse_i64(text, 0, INT32_MAX, &n) == 0)
-			sum = sum < 0 ? n : sum + n;
-		mem_free(text);
+		SCOPED_TEXT char *text = NULL;
+		int64_t n;
+
+		if (selector_text(&list->v[i], view, &text) == 0 &&
+		    num_parse_i64(text, 0, INT32_MAX, &n) == 0)
+			sum = MAX(sum, 0) + n;
 	}
 	return sum;
 }
 
-int
+void
 batch_put_text(struct buf *out, const char *name, const char *text)
 {
-	if (text == NULL || text[0] == '\0')
-		return 0;
-	return buf_printf(out, ",\"%s\":", name) != 0 ? PO_ENOMEM :
-	    text_put_json(out, text, strnlen(text, PROVIDER_TEXT_MAX));
+	if (text != NULL && text[0] != '\0')
+		jout_bytes(out, name, text, strnlen(text, PROVIDER_TEXT_MAX));
 }
 
 bool
@@ -80,26 +84,27 @@ static int
 read_listed(const struct provider *p, const struct task_context *task,
     const struct view *row, struct buf *ids, bool *has_open, bool *ret_is_older)
 {
-	char	*id = NULL, *state = NULL, *time = NULL;
-	int64_t	 at = 0, since, until;
-	int	 rc = selectors_text(&p->find_rules.id, row, &id);
+	SCOPED_TEXT char *id = NULL;
+	SCOPED_TEXT char *time = NULL;
+	SCOPED_TEXT char *state = NULL;
+	int64_t at = 0, since, until;
+	int rc = selectors_text(&p->find_rules.id, row, &id);
 
 	find_window(task, &since, &until);
 	if (selectors_text(&p->rows->batch.created, row, &time) != 0 ||
 	    time_parse(time, &at) != 0)
 		at = until;
 	*ret_is_older = at < task->created_us / 1000000 - CLOCK_SKEW_S;
-	if (rc == 0 && !*ret_is_older && at <= until &&
-	    (rc = selectors_text(&p->poll_rules.status, row, &state)) == 0) {
-		if (words_have(&p->poll_rules.words[POLL_DONE], state))
-			rc = buf_put(ids, id, strlen(id) + 1);
-		else
-			*has_open = true;
-	}
-	mem_free(id);
-	mem_free(state);
-	mem_free(time);
-	return rc == PO_ENOENT ? 0 : rc;
+	if (rc != 0)
+		return rc == PO_ENOENT ? 0 : rc;
+	if (*ret_is_older || at > until)
+		return 0;
+	if ((rc = selectors_text(&p->poll_rules.status, row, &state)) != 0)
+		return rc == PO_ENOENT ? 0 : rc;
+	if (words_have(&p->poll_rules.words[POLL_DONE], state))
+		return buf_put(ids, id, strlen(id) + 1);
+	*has_open = true;
+	return 0;
 }
 
 int
@@ -107,49 +112,55 @@ carrier_read_list(const struct provider *p, const struct task_context *task,
     const char *url, const struct answer *answer, struct find_pages *pages,
     struct buf *ids, bool *ret_has_open)
 {
-	struct selector_walk	 w;
-	struct view		 view, row;
-	struct buf		 clean;
-	size_t			 n = 0;
-	bool			 is_header, is_older = false;
-	int			 rc = view_open(&view, answer, &clean);
+	SCOPED_BUF struct buf clean = {};
+	struct view view;
+	int rc = view_open(&view, answer, &clean);
 
-	if (rc == 0 && (view.body.at == NULL || p->find_rules.rows.count == 0))
-		rc = PO_EINVAL;
-	if (rc == 0)
-		selector_walk_init(&w, &p->find_rules.rows.v[0], &view);
-	row = view;
-	for (; rc == 0 && selector_next(&w, &row.body, &is_header); n++)
+	if (rc != 0)
+		return rc;
+	if (view.body.at == NULL || p->find_rules.rows.count == 0)
+		return PO_EINVAL;
+
+	struct selector_walk w;
+	struct view row = view;
+	size_t n = 0;
+	bool is_header, is_older = false;
+
+	selector_walk_init(&w, &p->find_rules.rows.v[0], &view);
+	for (; selector_next(&w, &row.body, &is_header); n++) {
 		rc = read_listed(p, task, &row, ids, ret_has_open, &is_older);
-	if (rc == 0)
-		rc = find_next_page(p, &view, url, n, is_older, pages);
-	buf_done(&clean);
-	return rc;
+		if (rc != 0)
+			return rc;
+	}
+	return find_next_page(p, &view, url, n, is_older, pages);
 }
 
 int
 carrier_read_progress(const struct provider *p, const struct answer *answer,
     char *ret, size_t cap, int *ret_permille)
 {
-	struct view	 view;
-	struct buf	 clean;
-	char		*state = NULL;
-	int		 rc = view_open(&view, answer, &clean);
-	const int64_t	 done = batch_count(&p->rows->batch.finished, &view);
-	const int64_t	 total = batch_count(&p->rows->batch.total, &view);
+	SCOPED_BUF struct buf clean = {};
+	SCOPED_TEXT char *state = NULL;
+	struct view view;
+	int rc = view_open(&view, answer, &clean);
 
-	*ret_permille = total > 0 && done >= 0 && done <= total ?
-	    (int)(1000 * done / total) : -1;
-	if (rc == 0)
-		rc = selectors_text(&p->poll_rules.status, &view, &state);
-	if (rc == 0 && *ret_permille >= 0)
+	*ret_permille = -1;
+	if (rc != 0)
+		return rc;
+
+	const int64_t done = batch_count(&p->rows->batch.finished, &view);
+	const int64_t total = batch_count(&p->rows->batch.total, &view);
+
+	if (total > 0 && done >= 0 && done <= total)
+		*ret_permille = (int)(1000 * done / total);
+	if ((rc = selectors_text(&p->poll_rules.status, &view, &state)) != 0)
+		return rc;
+	if (*ret_permille >= 0)
 		(void)snprintf(ret, cap, "%.60s, %lld of %lld finished", state,
 		    (long long)done, (long long)total);
-	else if (rc == 0)
+	else
 		(void)snprintf(ret, cap, "%.60s", state);
-	mem_free(state);
-	buf_done(&clean);
-	return rc;
+	return 0;
 }
 
 /* Lists the rows that validation names; *ret_first is the first message. */
@@ -157,68 +168,73 @@ static int
 put_faults(const struct batch_rules *rules, const struct view *view,
     struct buf *out, char **ret_first)
 {
-	struct jtext_iter	 it;
-	struct view		 fault = *view;
-	bool			 is_named[CARRIER_ROWS_MAX + 1] = { false };
-	int			 rc = 0;
+	struct jtext_iter it;
+	struct view fault = *view;
+	bool is_named[CARRIER_ROWS_MAX + 1] = {};
 
 	jtext_iter_init(&it, batch_value(&rules->faults, view));
-	while (rc == 0 && jtext_iter_next(&it, NULL, &fault.body)) {
-		int64_t	 row = json_count(jtext_child(fault.body, "line"));
-		char	*why = NULL;
+	while (jtext_iter_next(&it, NULL, &fault.body)) {
+		const int64_t row = json_count(jtext_child(fault.body, "line"));
+		SCOPED_TEXT char *why = NULL;
+		const int rc = view_error(&rules->error, &fault, &why);
 
-		rc = view_error(&rules->error, &fault, &why);
-		if (rc == 0 && row > 0 && row <= CARRIER_ROWS_MAX &&
-		    !is_named[row]) {
+		if (rc != 0)
+			return rc;
+		if (row > 0 && row <= CARRIER_ROWS_MAX && !is_named[row]) {
 			is_named[row] = true;
-			rc = line_put_refusal((size_t)row, "rejected", why,
-			    out);
+			line_put_refusal((size_t)row, "rejected", why, out);
 		}
 		if (*ret_first == NULL)
-			*ret_first = why;
-		else
-			mem_free(why);
+			*ret_first = scope_take(&why);
 	}
-	return rc;
+	return buf_status(out);
 }
 
 /* The part for a vendor batch of which no row ran, or else nothing. */
 static int
 put_unrun(const struct batch_rules *rules, const struct view *view,
-    struct batch_state *state, struct buf *out)
+    struct batch_state *state)
 {
-	const int	 full = batch_holds(&rules->full, view);
-	const int	 invalid = batch_holds(&rules->invalid, view);
-	int		 rc = full < 0 ? full : invalid < 0 ? invalid :
-			    buf_puts(out, "{\"lines\":[");
+	const int full = batch_holds(&rules->full, view);
+	const int invalid = batch_holds(&rules->invalid, view);
+	SCOPED_BUF struct buf out = { .max = PART_MAX };
 
-	if (rc == 0)
-		rc = put_faults(rules, view, out, &state->message);
+	if (full < 0)
+		return full;
+	if (invalid < 0)
+		return invalid;
+	jout_object(&out, NULL);
+	jout_array(&out, "lines");
+
+	const size_t without_lines = buf_left(&out);
+	int rc = put_faults(rules, view, &out, &state->message);
+
 	if (rc == 0 && state->message == NULL)
 		rc = view_error(&rules->error, view, &state->message);
 	if (rc != 0 || full + invalid == 0)
 		return rc;
 	if (full > 0)
-		buf_truncate(out, strlen("{\"lines\":["));
-	if ((rc = buf_printf(out, "],\"rest\":\"%s\"", full > 0 ? "full" :
-	    "invalid")) == 0 &&
-	    (rc = batch_put_text(out, "detail", state->message)) == 0 &&
-	    (rc = buf_putc(out, '}')) == 0 &&
-	    (state->unrun = buf_steal(out, NULL)) == NULL)
-		rc = PO_ENOMEM;
-	return rc;
+		buf_truncate(&out, without_lines);
+	jout_end_array(&out);
+	jout_string(&out, "rest", full > 0 ? "full" : "invalid");
+	batch_put_text(&out, "detail", state->message);
+	jout_end_object(&out);
+	if (buf_status(&out) != 0)
+		return PO_ENOMEM;
+	state->unrun = buf_steal(&out, NULL);
+	return 0;
 }
 
 int
 carrier_read_state(const struct provider *p, const struct task_context *task,
     const char *poll, struct batch_state *ret)
 {
-	const struct batch_rules	*rules = &p->rows->batch;
-	const struct answer	 answer = { .status = 200, .body = poll,
-				    .body_len = strlen(poll) };
-	struct view		 view;
-	struct buf		 clean, part;
-	int			 rc = view_open(&view, &answer, &clean);
+	const struct batch_rules *rules = &p->rows->batch;
+	const struct answer answer = { .status = 200, .body = poll,
+	    .body_len = strlen(poll) };
+	SCOPED_BUF struct buf clean = {};
+	struct view view;
+	int rc = view_open(&view, &answer, &clean);
 
 	*ret = (struct batch_state){
 		.finished = batch_count(&rules->finished, &view) };
@@ -227,16 +243,15 @@ carrier_read_state(const struct provider *p, const struct task_context *task,
 		ret->finished = 0;
 	json_copy(batch_value(&p->poll_rules.status, &view), ret->word,
 	    sizeof(ret->word));
-	buf_init(&part, PART_MAX);
-	if (rc == 0 && !carrier_is_unlabeled(p))
-		rc = find_matches(p, task, &view, &ret->has_label);
-	if (rc == 0 && (rc = batch_holds(&rules->late, &view)) >= 0) {
-		ret->is_late = rc > 0;
-		rc = put_unrun(rules, &view, ret, &part);
-	}
-	buf_done(&part);
-	buf_done(&clean);
-	return rc;
+	if (rc != 0)
+		return rc;
+	if (!carrier_is_unlabeled(p) &&
+	    (rc = find_matches(p, task, &view, &ret->has_label)) != 0)
+		return rc;
+	if ((rc = batch_holds(&rules->late, &view)) < 0)
+		return rc;
+	ret->is_late = rc > 0;
+	return put_unrun(rules, &view, ret);
 }
 
 void

@@ -3,10 +3,12 @@
  */
 #include "provider/batch/carrier.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "provider/parts.h"
 
 #define ORIGIN		"{origin}"
@@ -58,9 +60,13 @@ copy_key(const struct provider *p, const struct desc_item *from,
 		if (strncmp(key, "submit.", 7) == 0 &&
 		    strstr(key, "_if") != NULL && value[0] != '4')
 			continue;
-		if (strncmp(value, ORIGIN, strlen(ORIGIN)) == 0 && (value =
-		    made[n] = mem_printf("%.*s%s", (int)url_origin_len(p->base),
-		    p->base, value + strlen(ORIGIN))) == NULL)
+		if (strncmp(value, ORIGIN, strlen(ORIGIN)) == 0) {
+			made[n] = mem_printf("%.*s%s",
+			    (int)url_origin_len(p->base), p->base,
+			    value + strlen(ORIGIN));
+			value = made[n];
+		}
+		if (value == NULL)
 			rc = PO_ENOMEM;
 		values[n++] = value;
 	}
@@ -83,16 +89,21 @@ carrier_describe(const struct provider *p, const struct desc *from,
 		{ "result.timeout", "1800" }, { "hosts", "*" },
 		{ "upload.form", p->batch.upload_to.count > 0 ? "no" : "yes" }
 	};
-	const struct desc_item	*item;
-	char	*name = mem_printf("%s" CARRIER_PROVIDER, from->name);
-	int	 rc = name != NULL ? desc_new(name, ret) : PO_ENOMEM;
+	SCOPED_TEXT char *name = mem_printf("%s" CARRIER_PROVIDER, from->name);
 
-	mem_free(name);
-	for (size_t i = 0; rc == 0 && i < sizeof(fixed) / sizeof(*fixed); i++)
+	if (name == NULL)
+		return PO_ENOMEM;
+
+	int rc = desc_new(name, ret);
+
+	for (size_t i = 0; rc == 0 && i < countof(fixed); i++)
 		rc = desc_set(*ret, fixed[i][0], &fixed[i][1], 1, NULL, 0);
-	for (size_t i = 0; rc == 0 && i < sizeof(copies) / sizeof(*copies); i++)
-		if ((item = desc_find(from, copies[i][1])) != NULL)
+	for (size_t i = 0; rc == 0 && i < countof(copies); i++) {
+		const struct desc_item *item = desc_find(from, copies[i][1]);
+
+		if (item != NULL)
 			rc = copy_key(p, item, copies[i][0], *ret);
+	}
 	return rc;
 }
 
@@ -133,26 +144,36 @@ bound_row(struct provider *rows, const struct task_context *row,
 	return rc;
 }
 
+static int
+expand_row(struct scope *scope, struct buf *out)
+{
+	const struct batch_rules *rules = &scope->provider->batch;
+	const struct task_context *row = scope->task;
+	SCOPED_BUF struct buf input = { .max = 6 * row->input_len + 64 };
+	SCOPED_BUF struct buf converted = {
+		.max = 6 * row->input_len + SCHEMA_GROWTH };
+	int rc = jtext_clean(row->input, row->input_len, &input);
+
+	if (rc != 0)
+		return rc;
+	scope->input = jtext_of(&input);
+	if (rules->has_openapi_schema) {
+		rc = gemini_schema_convert(scope->input, &converted);
+		if (rc == 0)
+			scope->input = jtext_of(&converted);
+		else if (rc != PO_ENOENT)
+			return rc;
+	}
+	return body_expand(rules->line.body, scope, out);
+}
+
 int
 carrier_put_row(const struct provider *p, const struct task_context *row,
     struct buf *out, struct bound *ret_bound, char **ret_error)
 {
-	struct scope	 scope = { .provider = p->rows, .task = row };
-	struct buf	 input, converted;
-	int		 rc;
+	struct scope scope = { .provider = p->rows, .task = row };
+	const int rc = expand_row(&scope, out);
 
-	buf_init(&input, 6 * row->input_len + 64);
-	buf_init(&converted, 6 * row->input_len + SCHEMA_GROWTH);
-	if ((rc = jtext_clean(row->input, row->input_len, &input)) == 0) {
-		scope.input = jtext_of(&input);
-		if (p->rows->batch.has_openapi_schema &&
-		    (rc = gemini_schema_convert(scope.input, &converted)) == 0)
-			scope.input = jtext_of(&converted);
-		if (rc == 0 || rc == PO_ENOENT)
-			rc = body_expand(p->rows->batch.line.body, &scope, out);
-	}
-	buf_done(&converted);
-	buf_done(&input);
 	*ret_error = scope.error;
 	if (rc == 0)
 		return bound_row(p->rows, row, ret_bound);
@@ -169,10 +190,9 @@ static int
 build_quietly(const struct provider *p, const struct call *call,
     const struct task_context *task, struct request *ret)
 {
-	char		*error = NULL;
-	const int	 rc = request_build(p, call, task, ret, &error);
+	SCOPED_TEXT char *error = NULL;
+	const int rc = request_build(p, call, task, ret, &error);
 
-	mem_free(error);
 	return rc == PO_EINVAL ? PO_ENOENT : rc;
 }
 
@@ -181,25 +201,21 @@ int
 carrier_build_bytes(const struct provider *p, const struct task_context *task,
     const struct answer *first, struct request *ret)
 {
-	const struct view	 view = { .answer = first };
-	struct call		 call = p->upload;
-	char			*url = NULL;
-	int			 rc;
+	const struct view view = { .answer = first };
+	struct call call = p->upload;
+	SCOPED_TEXT char *url = NULL;
+	int rc = selectors_text(&p->rows->batch.upload_to, &view, &url);
 
+	if (rc != 0)
+		return rc;
 	call.body = NULL;
 	call.headers = p->rows->batch.upload_to_headers;
-	rc = selectors_text(&p->rows->batch.upload_to, &view, &url);
-	if (rc == 0)
-		rc = build_quietly(p, &call, task, ret);
-	if (rc == 0 &&
-	    strncmp(url, ret->url, url_origin_len(ret->url) + 1) != 0)
-		rc = PO_EPERM;
-	if (rc != 0) {
-		mem_free(url);
+	if ((rc = build_quietly(p, &call, task, ret)) != 0)
 		return rc;
-	}
+	if (strncmp(url, ret->url, url_origin_len(ret->url) + 1) != 0)
+		return PO_EPERM;
 	mem_free(ret->url);
-	ret->url = url;
+	ret->url = scope_take(&url);
 	return 0;
 }
 
@@ -220,18 +236,20 @@ static int
 build_download(const struct provider *p, const struct task_context *task,
     char *url, struct request *ret)
 {
-	struct template_part	 text = { .place = PLACE_TEXT, .text = url };
-	struct call		 call = p->result;
-	char			*error = NULL;
-	bool			 is_keyed = false;
-	int			 rc;
+	struct template_part text = { .place = PLACE_TEXT, .text = url };
+	struct call call = p->result;
+	SCOPED_TEXT char *error = NULL;
+	bool is_keyed = false;
+	int rc = provider_check_download(p, url, &is_keyed);
 
+	if (rc != 0)
+		return rc;
 	call.urls = (struct templates){ &(struct template){ &text, 1 }, 1 };
-	if ((rc = provider_check_download(p, url, &is_keyed)) == 0)
-		rc = is_keyed ? request_build(p, &call, task, ret, &error) :
-		    provider_build_download(p, task, url, ret, &error);
+	if (is_keyed)
+		rc = request_build(p, &call, task, ret, &error);
+	else
+		rc = provider_build_download(p, task, url, ret, &error);
 	ret->timeout_ms = call.timeout_ms;
-	mem_free(error);
 	return rc;
 }
 
@@ -240,14 +258,16 @@ carrier_build_redirect(const struct provider *p,
     const struct task_context *task, const char *from, const char *location,
     struct request *ret)
 {
-	char	*resolved = NULL, *url = NULL;
-	int	 rc = url_resolve(from, location, &resolved);
+	SCOPED_TEXT char *resolved = NULL;
+	int rc = url_resolve(from, location, &resolved);
 
-	if (rc == 0)
-		rc = (url = url_escape(resolved)) == NULL ? PO_ENOMEM :
-		    build_download(p, task, url, ret);
-	mem_free(resolved);
-	mem_free(url);
+	if (rc == 0) {
+		SCOPED_TEXT char *url = url_escape(resolved);
+
+		if (url == NULL)
+			return PO_ENOMEM;
+		rc = build_download(p, task, url, ret);
+	}
 	return rc == 0 || rc == PO_ENOMEM ? rc : PO_EPERM;
 }
 

@@ -10,8 +10,11 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "provider/batch/carrier.h"
 
@@ -98,16 +101,15 @@ get(const struct node *n, const char *name)
 static struct jtext
 follow(struct writer *w, struct jtext ref)
 {
-	struct jtext	 v = { 0 };
-	char		*text = NULL, *rest, *segment;
+	SCOPED_TEXT char *text = NULL;
+	struct jtext v = w->root;
 
-	if (w->rc == 0 && (w->rc = jtext_dup_text(ref, &text)) == 0 &&
-	    text[0] == '#' && text[1] == '/') {
-		v = w->root;
-		for (rest = text + 2; (segment = strsep(&rest, "/")) != NULL;)
-			v = jtext_child(v, segment);
-	}
-	mem_free(text);
+	if (w->rc == 0)
+		w->rc = jtext_dup_text(ref, &text);
+	if (w->rc != 0 || strncmp(text, "#/", 2) != 0)
+		return (struct jtext){};
+	for (char *rest = text + 2; rest != NULL;)
+		v = jtext_child(v, strsep(&rest, "/"));
 	return v;
 }
 
@@ -266,7 +268,8 @@ put_type(struct writer *w, struct node *n, struct jtext type, int depth)
 		put_enum(w, n);
 	} else if (jtext_is(type, "string") &&
 	    jtext_is(get(n, "format"), "date-time")) {
-		put_text(w, ",\"format\":\"date-time\"");
+		put_name(w, "format");
+		put_text(w, "\"date-time\"");
 	}
 }
 
@@ -294,45 +297,58 @@ put_choices(struct writer *w, struct node *n, struct jtext list, int depth)
 	put_text(w, "]");
 }
 
+static struct jtext
+literal(const char *json)
+{
+	return (struct jtext){ json, strlen(json) };
+}
+
 /* The type that the other keywords imply, or nothing. */
 static struct jtext
 implied_type(const struct node *n)
 {
-	const struct jtext	 value = get(n, "enum").at != NULL ?
-				    jtext_child(get(n, "enum"), "0") :
-				    get(n, "const");
-	const char	*name = has_string_values(n) ? "\"string\"" :
-			    jtext_type(value) == JTEXT_NUMBER ? "\"number\"" :
-			    jtext_type(value) == JTEXT_BOOL ? "\"boolean\"" :
-			    get(n, "properties").at != NULL ? "\"object\"" :
-			    get(n, "items").at != NULL ? "\"array\"" : NULL;
+	struct jtext value = get(n, "const");
 
-	return (struct jtext){ name, name != NULL ? strlen(name) : 0 };
+	if (get(n, "enum").at != NULL)
+		value = jtext_child(get(n, "enum"), "0");
+	if (has_string_values(n))
+		return literal("\"string\"");
+	if (jtext_type(value) == JTEXT_NUMBER)
+		return literal("\"number\"");
+	if (jtext_type(value) == JTEXT_BOOL)
+		return literal("\"boolean\"");
+	if (get(n, "properties").at != NULL)
+		return literal("\"object\"");
+	if (get(n, "items").at != NULL)
+		return literal("\"array\"");
+	return (struct jtext){};
 }
 
 static void
 put_description(struct writer *w, const struct node *n)
 {
-	struct jtext	 v = get(n, "description");
-	struct buf	 text;
+	SCOPED_BUF struct buf text = { .max = SCHEMA_MAX };
 
-	buf_init(&text, SCHEMA_MAX);
-	if (w->rc == 0 && jtext_type(v) == JTEXT_STRING)
-		w->rc = jtext_put_text(v, &text);
+	if (w->rc != 0)
+		return;
+	if (jtext_type(get(n, "description")) == JTEXT_STRING)
+		(void)jtext_put_text(get(n, "description"), &text);
 	for (const char *const *name = described; *name != NULL; name++) {
-		v = get(n, *name);
-		if (w->rc != 0 || v.at == NULL || jtext_is(v, "date-time") ||
-		    (has_string_values(n) && (strcmp(*name, "enum") == 0 ||
-		    strcmp(*name, "const") == 0)))
+		const struct jtext v = get(n, *name);
+
+		if (v.at == NULL || jtext_is(v, "date-time"))
 			continue;
-		w->rc = buf_printf(&text, "%s(%s: %.*s)", buf_left(&text) > 0 ?
-		    " " : "", *name, (int)v.len, v.at);
+		if (has_string_values(n) &&
+		    (strcmp(*name, "enum") == 0 || strcmp(*name, "const") == 0))
+			continue;
+		buf_printf(&text, "%s(%s: %.*s)",
+		    text_if(buf_left(&text) > 0, " "), *name, (int)v.len, v.at);
 	}
-	if (buf_left(&text) > 0)
-		put_name(w, "description");
-	if (w->rc == 0 && buf_left(&text) > 0)
-		w->rc = text_put_json(w->out, buf_text(&text), buf_left(&text));
-	buf_done(&text);
+	w->rc = buf_status(&text);
+	if (w->rc != 0 || buf_left(&text) == 0)
+		return;
+	jout_bytes(w->out, "description", buf_text(&text), buf_left(&text));
+	w->rc = buf_status(w->out);
 }
 
 /* A recursive schema ends at DEPTH_MAX, and one that explodes at SCHEMA_MAX. */
@@ -353,9 +369,10 @@ put_schema(struct writer *w, struct jtext schema, int depth)
 	put_text(w, "{");
 	if (choices.at != NULL && get(&n, "properties").at == NULL)
 		put_choices(w, &n, choices, depth);
+	else if (type.at == NULL)
+		put_type(w, &n, implied_type(&n), depth);
 	else if (jtext_type(type) != JTEXT_ARRAY)
-		put_type(w, &n, type.at != NULL ? type : implied_type(&n),
-		    depth);
+		put_type(w, &n, type, depth);
 	else if (count_choices(&n, type, &v) > 1)
 		put_choices(w, &n, type, depth);
 	else if (count_choices(&n, type, &v) == 1)
@@ -369,7 +386,11 @@ put_schema(struct writer *w, struct jtext schema, int depth)
 		put(w, v.at, v.len);
 	}
 	put_description(w, &n);
-	put_text(w, n.is_nullable ? ",\"nullable\":true}" : "}");
+	if (n.is_nullable) {
+		put_name(w, "nullable");
+		put_text(w, "true");
+	}
+	put_text(w, "}");
 }
 
 /* Google's APIs take each name in both spellings. */

@@ -43,10 +43,10 @@ int	line_read(const struct provider *, const struct task_context *,
 	    struct jtext line, const struct answer *response,
 	    struct line_verdict *ret);
 void	line_verdict_done(struct line_verdict *);
-/* Appends an element of a part's "lines" without its closing brace. */
-int	line_put(size_t row, const struct line_verdict *, struct buf *out);
+/* Appends an element of a part's "lines", still open.  Ask buf_status(). */
+void	line_put(size_t row, const struct line_verdict *, struct buf *out);
 /* Appends a whole element for a row that was refused. */
-int	line_put_refusal(size_t row, const char *reason, const char *detail,
+void	line_put_refusal(size_t row, const char *reason, const char *detail,
 	    struct buf *out);
 
 /* splitter.c: separates a long line, piece by piece, from its response */

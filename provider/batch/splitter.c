@@ -45,7 +45,10 @@ skip_string(struct splitter *s, const char *data, size_t len)
 		escape = memchr(at, '\\', (size_t)(quote - at));
 		s->is_escaped = escape != NULL;
 		s->is_string = escape != NULL || quote == end;
-		at = escape != NULL ? escape + 1 : quote + (quote < end);
+		if (escape != NULL)
+			at = escape + 1;
+		else
+			at = quote + (quote < end);
 	}
 	return (size_t)(at - data);
 }

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/num.h"
 #include "provider/parts.h"
@@ -21,6 +22,7 @@
 #include "provider/price/pricing.h"
 #include "provider/price/usage.h"
 #include "provider/unlisted_api.h"
+#include "common/scope.h"
 #include "common/text.h"
 
 enum {
@@ -58,7 +60,11 @@ rule_split(const char *text, struct bound_rule *r)
 {
 	char	*colon;
 
-	r->caveat = text[0] == '~' ? inexact : text[0] == '?' ? guessed : NULL;
+	r->caveat = NULL;
+	if (text[0] == '~')
+		r->caveat = inexact;
+	else if (text[0] == '?')
+		r->caveat = guessed;
 	if (snprintf(r->text, RULE_MAX, "%s", text + (r->caveat != NULL)) >=
 	    RULE_MAX)
 		return false;
@@ -103,12 +109,10 @@ static bool
 add_usage(const struct provider *p, const char *model, struct jtext input,
     const char *usage, const char *each, struct bound *b)
 {
-	struct bound_rule	 r;
-	char			 product[DECIMAL_MAX];
-	size_t			 i;
-	int			 rc;
+	for (size_t i = 0; i < p->cost.bounds.count; i++) {
+		struct bound_rule r;
+		char product[DECIMAL_MAX];
 
-	for (i = 0; i < p->cost.bounds.count; i++) {
 		if (!rule_is_for(p->cost.bounds.v[i], model, &r) ||
 		    (usage != NULL && strcmp(usage, r.usage) != 0))
 			continue;
@@ -117,12 +121,12 @@ add_usage(const struct provider *p, const char *model, struct jtext input,
 		    !decimal_is_above(each, "1") &&
 		    !decimal_is_above("1", each))
 			continue;
-		rc = formula_value(slice_of(r.factors), input, product);
-		if (rc == 0)
-			rc = num_decimal_mul(product, each, product,
-			    DECIMAL_MAX);
-		if (rc != 0 || num_decimal_add(product, b->amount[0] != '\0' ?
-		    b->amount : "0", b->amount, DECIMAL_MAX) != 0)
+		if (formula_value(slice_of(r.factors), input, product) != 0)
+			continue;
+		if (num_decimal_mul(product, each, product, DECIMAL_MAX) != 0)
+			continue;
+		if (num_decimal_add(product, text_filled_or(b->amount, "0"),
+		    b->amount, DECIMAL_MAX) != 0)
 			continue;
 		/* A sum of guesses is measured only if each of them is. */
 		if (r.caveat == guessed &&
@@ -247,12 +251,12 @@ price_limits(const struct provider *p, const struct task_context *task,
 	char			 tool[DECIMAL_MAX] = "0", write[DECIMAL_MAX];
 	char			 search[DECIMAL_MAX];
 	struct rate_query	 q = { .tier = "" };
-	int			 i;
+	const int		 tiers = l->tier[0] != '\0' ? 2 : 1;
 
 	/* The vendor may use the standard tier, or the next hour's rates. */
-	for (i = 0; i < (l->tier[0] != '\0' ? 4 : 2); i++) {
-		q = listed_query(p, task, i < 2 ? "" : l->tier, l->in);
-		q.time_s += i % 2 == 1 ? 3600 : 0;
+	for (int i = 0; i < 2 * tiers; i++) {
+		q = listed_query(p, task, text_if(i >= 2, l->tier), l->in);
+		q.time_s += i % 2 * 3600;
 		pricelist_rates(t->entry, &q, &t->rates);
 		raise_rate(t, ins + !l->has_long_cache, in);
 		if (l->has_12h_cache && tokens_rate(&t->rates, "write_12h",
@@ -358,7 +362,7 @@ cost_is_by_token(const struct provider *p, const struct price *own)
 static bool
 is_free_variant(const struct provider *p, const char *model, struct jtext input)
 {
-	const char	*variant = model != NULL ? strchr(model, ':') : NULL;
+	const char	*variant = strchr(text_or_empty(model), ':');
 	bool		 has_fee[FEE_MAX];
 
 	if (!text_is_same(variant, ":free") ||
@@ -525,34 +529,35 @@ listed_formula(const struct provider *p, const char *model)
 					    .created_us = INT64_MAX };
 	const char			*currency;
 
-	return cost_price_for(&p->cost, &task) != NULL ? FORMULA_NONE :
-	    pricelist_formula_kind(listed_entry(p, model, &currency));
+	if (cost_price_for(&p->cost, &task) != NULL)
+		return FORMULA_NONE;
+	return pricelist_formula_kind(listed_entry(p, model, &currency));
 }
 
 int
 provider_bound(const struct provider *p, const struct task_context *task,
     struct bound *b)
 {
-	struct buf	 input;
-	int		 rc;
-
-	*b = (struct bound){ .currency = p->cost.currency.code != NULL ?
-	    p->cost.currency.code : "USD" };
+	*b = (struct bound){
+		.currency = text_or(p->cost.currency.code, "USD") };
 	tariff_digest(p, task, b->tariff);
 	if (p->cost.format == NULL && p->cost.bounds.count == 0 &&
 	    listed_formula(p, task->model) == FORMULA_NONE &&
 	    !learns_price(p, task->model)) {
-		b->caveat = provider_vendor(p).at != NULL &&
-		    provider_price_source(p, task->model) == PRICE_NONE ?
-		    no_price : no_rule;
+		b->caveat = no_rule;
+		if (provider_vendor(p).at != NULL &&
+		    provider_price_source(p, task->model) == PRICE_NONE)
+			b->caveat = no_price;
 		return 0;
 	}
-	buf_init(&input, 6 * task->input_len + 64);
-	rc = task->input == NULL ? PO_EINVAL :
-	    jtext_clean(task->input, task->input_len, &input);
+
+	SCOPED_BUF struct buf input = { .max = 6 * task->input_len + 64 };
+	int rc = PO_EINVAL;
+
+	if (task->input != NULL)
+		rc = jtext_clean(task->input, task->input_len, &input);
 	if (rc == 0)
 		bound_request(p, task, jtext_of(&input), b);
-	buf_done(&input);
 	if (num_decimal_check(b->guess) != 0)
 		b->guess[0] = '\0';
 	if (num_decimal_check(b->most) != 0)
@@ -561,7 +566,7 @@ provider_bound(const struct provider *p, const struct task_context *task,
 		b->amount[0] = b->most[0] = '\0';
 		if (b->caveat != no_price)
 			b->guess[0] = '\0';
-		b->caveat = b->caveat != NULL ? b->caveat : no_size;
+		b->caveat = text_or(b->caveat, no_size);
 	}
 	return rc == PO_ENOMEM ? rc : 0;
 }
@@ -581,9 +586,11 @@ provider_bound_caveat(const struct provider *p, const char *model)
 	/* Each request for a listed model has its own caveat, if any. */
 	if (model == NULL && provider_vendor(p).at != NULL)
 		return NULL;
-	if (p->cost.format == NULL && formula < FORMULA_MOST)
-		caveat = formula == FORMULA_ABOUT ? estimate_caveat(p, model) :
-		    no_rule;
+	if (p->cost.format != NULL || formula >= FORMULA_MOST)
+		return NULL;
+	caveat = no_rule;
+	if (formula == FORMULA_ABOUT)
+		caveat = estimate_caveat(p, model);
 	for (i = 0; caveat != NULL && i < p->cost.bounds.count; i++)
 		if (rule_is_for(p->cost.bounds.v[i], model, &r) &&
 		    (formula == FORMULA_NONE || strcmp(r.usage, "cost") == 0))

@@ -88,6 +88,15 @@ judge_part(const struct level *part, struct token_limits *l)
 		token_limits_add_media(l, part->data);
 }
 
+/* Whether this member or element may have parts.  Its level notes it. */
+static bool
+leads_to_parts(struct level *top, int depth, struct jtext key, struct jtext v)
+{
+	if (depth == 0)
+		return json_is_among(key, roots);
+	return !top->it.is_object || read_member(top, key, v);
+}
+
 void
 content_scan(struct jtext request, struct token_limits *l)
 {
@@ -103,8 +112,7 @@ content_scan(struct jtext request, struct token_limits *l)
 		if (!jtext_iter_next(&top->it, &key, &v)) {
 			judge_part(top, l);
 			depth--;
-		} else if ((depth == 0 ? json_is_among(key, roots) :
-		    !top->it.is_object || read_member(top, key, v)) &&
+		} else if (leads_to_parts(top, depth, key, v) &&
 		    jtext_type(v) >= JTEXT_ARRAY && depth < JTEXT_DEPTH) {
 			stack[++depth] = (struct level){ .has_text = false };
 			jtext_iter_init(&stack[depth].it, v);

@@ -13,6 +13,8 @@
 #include "provider/parts.h"
 #include "provider/price/pricing.h"
 #include "provider/price/usage.h"
+#include "common/jout.h"
+#include "common/scope.h"
 #include "common/text.h"
 
 enum { MODEL_MAX = 256 };
@@ -40,21 +42,17 @@ read_rate(const struct price *own, const struct rates *rates, const char *name,
 }
 
 /* Turns each formula for tokens into one for money. */
-static int
+static void
 put_priced(struct slice entry, const char *each, struct buf *rules)
 {
-	const char	*at;
-	int		 rc = 0;
-
 	(void)slice_line(&entry);
-	for (size_t i = 0; rc == 0 && i < entry.len; i++) {
-		at = entry.at + i;
-		rc = buf_putc(rules, *at);
-		if (rc == 0 && (*at == '+' ||
-		    (i >= 5 && strncmp(at - 5, "about=", 6) == 0)))
-			rc = buf_printf(rules, "%s*", each);
+	for (size_t i = 0; i < entry.len; i++) {
+		const char *at = entry.at + i;
+
+		buf_putc(rules, *at);
+		if (*at == '+' || (i >= 5 && strncmp(at - 5, "about=", 6) == 0))
+			buf_printf(rules, "%s*", each);
 	}
-	return rc;
 }
 
 /* How many tokens a picture or speech of the model has, if the list says so. */
@@ -64,7 +62,7 @@ output_tokens(const char *model)
 	return pricelist_find_shipped("output-tokens", model, NAME_OTHER);
 }
 
-static int
+static void
 put_token_rules(const struct provider *p, const char *model,
     const struct price *own, const struct rates *rates, struct buf *rules)
 {
@@ -78,141 +76,131 @@ put_token_rules(const struct provider *p, const char *model,
 	if (is_image || strcmp(p->cost.format, "gemini") == 0)
 		tokens = output_tokens(model);
 	if (tokens.at != NULL)
-		return put_priced(tokens, out, rules);
-	if (!is_image)
-		return buf_printf(rules, "tokens=%s,%s", in, out);
-	if (own == NULL && !rates_get(rates, "in_image", in))
-		return 0;
-	return buf_printf(rules, "about=%s*%d*/n|1\n"
-	    "/quality=low about=%s*%d*/n|1\n/quality=high about=%s*%d*/n|1",
-	    out, IMAGE_TOKENS_MEDIUM, out, IMAGE_TOKENS_LOW, out,
-	    IMAGE_TOKENS_HIGH);
+		put_priced(tokens, out, rules);
+	else if (!is_image)
+		buf_printf(rules, "tokens=%s,%s", in, out);
+	else if (own != NULL || rates_get(rates, "in_image", in))
+		buf_printf(rules, "about=%s*%d*/n|1\n"
+		    "/quality=low about=%s*%d*/n|1\n"
+		    "/quality=high about=%s*%d*/n|1", out, IMAGE_TOKENS_MEDIUM,
+		    out, IMAGE_TOKENS_LOW, out, IMAGE_TOKENS_HIGH);
 }
 
 /* Adds a rule for each size above which the entry has other rates. */
-static int
+static void
 put_long_rules(struct slice entry, struct rate_query q, struct buf *rules)
 {
-	struct slice	 rest = entry, above;
-	struct rates	 rates;
-	int		 rc = 0;
+	for (struct slice rest = entry; rest.len > 0;) {
+		const struct slice above =
+		    pricelist_attribute(slice_line(&rest), "above");
+		const int64_t size =
+		    json_count((struct jtext){ above.at, above.len });
+		char in[DECIMAL_MAX] = "0", out[DECIMAL_MAX] = "0";
+		struct rates rates;
 
-	while (rc == 0 && rest.len > 0) {
-		char	 in[DECIMAL_MAX] = "0", out[DECIMAL_MAX] = "0";
-		int64_t	 size;
-
-		above = pricelist_attribute(slice_line(&rest), "above");
-		size = json_count((struct jtext){ above.at, above.len });
 		if (size < q.input_tokens)
 			continue;
 		q.input_tokens = size + 1;
 		pricelist_rates(entry, &q, &rates);
 		(void)rates_get(&rates, "in", in);
 		(void)rates_get(&rates, "out", out);
-		rc = buf_printf(rules, "\nabove=%lld tokens=%s,%s",
-		    (long long)size, in, out);
+		buf_printf(rules, "\nabove=%lld tokens=%s,%s", (long long)size,
+		    in, out);
 	}
-	return rc;
 }
 
-static int
+static void
 put_model(const struct provider *p, const char *model, struct slice pattern,
     const struct origin *o, struct slice entry, struct buf *out)
 {
-	const struct task_context	 task = { .model = model,
-					    .created_us = INT64_MAX };
-	const struct rate_query		 q = listed_query(p, &task, "", 0);
-	const struct price		*own = cost_price_for(&p->cost, &task);
-	struct rates			 rates;
-	struct slice			 lines = entry;
-	struct buf			 rules;
-	int				 rc = 0;
+	const struct task_context task = { .model = model,
+	    .created_us = INT64_MAX };
+	const struct rate_query q = listed_query(p, &task, "", 0);
+	const struct price *own = cost_price_for(&p->cost, &task);
+	SCOPED_BUF struct buf rules = { .max = PRICELIST_MAX };
+	struct slice lines = entry;
+	struct rates rates = {};
 
-	buf_init(&rules, PRICELIST_MAX);
-	pricelist_rates(own == NULL ? entry : (struct slice){ 0 }, &q, &rates);
+	if (own == NULL)
+		pricelist_rates(entry, &q, &rates);
 	(void)slice_line(&lines);
 	if (own == NULL && (rates.formula.at != NULL || p->cost.format == NULL))
-		rc = lines.len > 0 ? buf_put(&rules, lines.at, lines.len) : 0;
+		buf_put(&rules, lines.at, lines.len);
 	else if (p->cost.format != NULL)
-		rc = put_token_rules(p, model, own, &rates, &rules);
-	if (rc == 0 && own == NULL &&
-	    strncmp(buf_text(&rules), "tokens=", 7) == 0)
-		rc = put_long_rules(entry, q, &rules);
-	if (rc == 0 && (buf_puts(out, ",[") != 0 ||
-	    text_put_json(out, pattern.at, pattern.len) != 0 ||
-	    buf_printf(out, ",\"%.10s\",", o->date) != 0 ||
-	    text_put_json(out, buf_text(&rules), buf_left(&rules)) != 0 ||
-	    buf_printf(out, ",%d,%d]", o->source, o->block) != 0))
-		rc = PO_ENOMEM;
-	buf_done(&rules);
-	return rc;
+		put_token_rules(p, model, own, &rates, &rules);
+	if (own == NULL && strncmp(buf_text(&rules), "tokens=", 7) == 0)
+		put_long_rules(entry, q, &rules);
+	out->has_failed |= rules.has_failed;
+
+	buf_puts(out, ",[");
+	jout_bytes(out, NULL, pattern.at, pattern.len);
+	jout_bytes(out, NULL, o->date, strnlen(o->date, 10));
+	jout_bytes(out, NULL, buf_text(&rules), buf_left(&rules));
+	jout_int(out, NULL, o->source);
+	jout_int(out, NULL, o->block);
+	jout_end_array(out);
 }
 
-static int
+static void
 put_block(const struct provider *p, struct slice block,
     const struct origin *o, struct buf *out)
 {
-	struct slice	 entry, rest, names, name;
-	char		 model[MODEL_MAX];
-	int		 rc = 0;
+	struct slice entry, name;
 
-	while (rc == 0 && pricelist_next(&block, "model", &entry)) {
-		rest = entry;
-		names = slice_line(&rest);
+	while (pricelist_next(&block, "model", &entry)) {
+		struct slice rest = entry, names = slice_line(&rest);
+
 		(void)slice_word(&names);
-		while (rc == 0 && (name = slice_word(&names)).len > 0) {
-			(void)snprintf(model, sizeof(model), "%.*s",
-			    (int)name.len, name.at);
+		while ((name = slice_word(&names)).len > 0) {
+			char model[MODEL_MAX];
+
+			slice_copy(name, model, sizeof(model));
 			model[1 + strcspn(model + 1, "*")] = '\0';
-			rc = put_model(p, model + (model[0] == '*'), name, o,
-			    entry, out);
+			put_model(p, model + (model[0] == '*'), name, o, entry,
+			    out);
 		}
 	}
-	return rc;
 }
 
-static int
+static void
 put_vendor(const struct provider *p, struct slice vendor, int source,
     struct buf *out)
 {
-	struct origin		 o = { .source = source };
-	struct slice		 rest = slice_of(p->cost.imported), block;
-	const struct slice	*v = pricelist_vendors();
-	int			 rc = 0;
+	struct slice rest = slice_of(p->cost.imported), block;
+	const struct slice *v = pricelist_vendors();
 
-	for (; rc == 0; o.block++) {
+	for (struct origin o = { .source = source };; o.block++) {
 		if (v->at != NULL)
 			block = *v++;
 		else if (!pricelist_next(&rest, "vendor", &block))
-			break;
+			return;
 		o.date = listed_rank_date(block);
 		if (slice_equal(pricelist_name(block), vendor))
-			rc = put_block(p, block, &o, out);
+			put_block(p, block, &o, out);
 	}
-	return rc;
 }
 
 int
 provider_put_estimates(const struct provider *p, const char *model,
     struct buf *out)
 {
-	struct origin	 o = { .date = configured, .source = -(model != NULL) };
-	struct slice	 vendor = provider_vendor(p), others, block;
-	int		 rc;
+	struct origin o = { .date = configured, .source = -(model != NULL) };
+	struct slice vendor = provider_vendor(p), block;
 
 	if (!text_is_same(p->cost.currency.code, "USD"))
 		return 0;
-	if (model != NULL)
-		return put_model(p, model, slice_of(model), &o,
+	if (model != NULL) {
+		put_model(p, model, slice_of(model), &o,
 		    provider_listing(p, model, &block), out);
-	rc = put_block(p, slice_of(p->cost.rates), &o, out);
-	if (rc == 0 && p->cost.imported != NULL)
-		rc = put_vendor(p, slice_of(OWN_VENDOR), 1, out);
-	others = listed_resells(vendor);
-	while (rc == 0 && vendor.at != NULL) {
-		rc = put_vendor(p, vendor, ++o.source, out);
+		return buf_status(out);
+	}
+	put_block(p, slice_of(p->cost.rates), &o, out);
+	if (p->cost.imported != NULL)
+		put_vendor(p, slice_of(OWN_VENDOR), 1, out);
+	for (struct slice others = listed_resells(vendor); vendor.at != NULL;) {
+		put_vendor(p, vendor, ++o.source, out);
 		if (!listed_next_name(&others, &vendor))
 			break;
 	}
-	return rc;
+	return buf_status(out);
 }

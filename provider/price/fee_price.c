@@ -6,9 +6,12 @@
  * That block's "model *" only fills gaps in the vendor's own entries, so that
  * an import can still change a fee.
  */
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/text.h"
 #include "provider/parts.h"
 #include "provider/price/fees.h"
@@ -45,7 +48,7 @@ fees_note_missing(struct cost_estimate *e, const char *title)
 	const size_t	 len = strlen(e->missing);
 
 	(void)snprintf(e->missing + len, sizeof(e->missing) - len, "%s%s",
-	    len > 0 ? " and " : "", title);
+	    text_if(len > 0, " and "), title);
 }
 
 static void
@@ -138,8 +141,8 @@ add_fee(const struct invoice *v, enum fee fee, int64_t count)
 	if (fee == FEE_SEARCH &&
 	    find_tool(v->response, "web_search_preview").at != NULL)
 		(void)rates_get(&v->first, "preview_searches", each);
-	return decimal_add_times(v->sum->amount, count > 0 ? count : 1,
-	    each) == 0 && count > 0;
+	return decimal_add_times(v->sum->amount, MAX(count, 1), each) == 0 &&
+	    count > 0;
 }
 
 void

@@ -7,11 +7,10 @@
  */
 #include "provider/price/fees.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "provider/json.h"
-
-#define COUNT(list)	(sizeof(list) / sizeof(*(list)))
 
 struct named_fee {
 	const char	*name;
@@ -116,11 +115,15 @@ static void
 scan_grounding_count(struct fees *f, struct jtext entry)
 {
 	const struct jtext	 type = json_at(entry, "type");
+	enum fee		 fee = FEE_OTHER;
 
-	set_total(f, jtext_is(type, "google_search") ? FEE_SEARCH :
-	    jtext_is(type, "google_maps") ? FEE_MAPS :
-	    jtext_is(type, "retrieval") ? FEE_RETRIEVAL : FEE_OTHER,
-	    json_at(entry, "count"));
+	if (jtext_is(type, "google_search"))
+		fee = FEE_SEARCH;
+	else if (jtext_is(type, "google_maps"))
+		fee = FEE_MAPS;
+	else if (jtext_is(type, "retrieval"))
+		fee = FEE_RETRIEVAL;
+	set_total(f, fee, json_at(entry, "count"));
 }
 
 /* An output item of the Responses API. */
@@ -135,7 +138,7 @@ scan_item(struct fees *f, struct jtext item)
 	};
 	const struct jtext	 type = json_at(item, "type");
 
-	for (size_t i = 0; i < COUNT(types); i++)
+	for (size_t i = 0; i < countof(types); i++)
 		f->calls[types[i].fee] += jtext_is(type, types[i].name);
 	f->calls[FEE_SEARCH] += jtext_is(type, "web_search_call") &&
 	    (!has(item, "action/type") ||
@@ -170,8 +173,12 @@ scan_executed_tool(struct fees *f, struct jtext tool)
 	char	 type[64] = "";
 
 	json_copy(json_at(tool, "type"), type, sizeof(type));
-	f->is_shown[strstr(type, "search") != NULL ? FEE_SEARCH :
-	    strcmp(type, "python") == 0 ? FEE_CODE : FEE_OTHER] = true;
+	if (strstr(type, "search") != NULL)
+		f->is_shown[FEE_SEARCH] = true;
+	else if (strcmp(type, "python") == 0)
+		f->is_shown[FEE_CODE] = true;
+	else
+		f->is_shown[FEE_OTHER] = true;
 }
 
 static void
@@ -311,14 +318,18 @@ fees_forget_zeros(struct fees *f)
 int64_t
 fees_count(const struct fees *f, enum fee fee)
 {
-	/* Gemini lists the queries of Google Maps as those of a search. */
-	const enum fee	 queried = f->is_shown[FEE_MAPS] &&
-			    !f->is_shown[FEE_SEARCH] ? FEE_MAPS : FEE_SEARCH;
-	const int64_t	 n = f->calls[fee] + (fee == queried ? f->nqueries : 0);
-
 	if (fee == FEE_CODE && f->is_code_free)
 		return 0;
 	if (f->has_total[fee])
 		return f->totals[fee];
-	return n == 0 && f->is_shown[fee] ? -1 : n;
+
+	/* Gemini lists the queries of Google Maps as those of a search. */
+	const bool is_maps = f->is_shown[FEE_MAPS] && !f->is_shown[FEE_SEARCH];
+	int64_t n = f->calls[fee];
+
+	if (fee == (is_maps ? FEE_MAPS : FEE_SEARCH))
+		n += f->nqueries;
+	if (n == 0 && f->is_shown[fee])
+		return -1;
+	return n;
 }

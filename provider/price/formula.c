@@ -13,22 +13,37 @@
 
 enum { FORMULA_MAX = 512, MEGAPIXEL = 1 << 20 };
 
-/* A file that a large call's input omits counts as its base64 would. */
+/* The size of the file that a large call's input omits here, or 0. */
+static int64_t
+omitted_bytes(struct jtext v)
+{
+	if (!jtext_starts(v, "data:"))
+		return 0;
+
+	const char *mark = memmem(v.at, v.len, FORWARD_OMITTED,
+	    strlen(FORWARD_OMITTED));
+
+	if (mark == NULL)
+		return 0;
+
+	const char *at = memrchr(v.at, '[', (size_t)(mark - v.at));
+
+	if (at == NULL)
+		return 0;
+	at++;
+	return num_take(&at);
+}
+
+/* An omitted file counts as its base64 would. */
 static int64_t
 length(struct jtext v)
 {
-	const char	*mark = jtext_starts(v, "data:") ? memmem(v.at, v.len,
-			    FORWARD_OMITTED, strlen(FORWARD_OMITTED)) : NULL;
-	const char	*at = mark != NULL ? memrchr(v.at, '[',
-			    (size_t)(mark - v.at)) : NULL;
-	int64_t		 omitted = 0;
+	const int64_t omitted = omitted_bytes(v);
+	int64_t n = (int64_t)v.len - 2;
 
-	if (at != NULL) {
-		at++;
-		omitted = num_take(&at);
-	}
-	return (int64_t)v.len - 2 + (omitted > 0 &&
-	    omitted <= INT32_MAX ? omitted / 3 * 4 : 0);
+	if (omitted > 0 && omitted <= INT32_MAX)
+		n += omitted / 3 * 4;
+	return n;
 }
 
 /* Of {"width": 1024, "height": 768}, "1024x768" or a fal preset, rounded up. */
@@ -46,8 +61,9 @@ megapixels(struct jtext v)
 	if (num_parse_i64(strsep(&rest, "x*"), 1, MEGAPIXEL, &w) == 0 &&
 	    (rest == NULL || num_parse_i64(rest, 1, MEGAPIXEL, &h) != 0))
 		return -1;
-	return w <= 0 || h <= 0 || w > MEGAPIXEL || h > MEGAPIXEL ? -1 :
-	    (w * h + MEGAPIXEL - 1) / MEGAPIXEL;
+	if (w <= 0 || h <= 0 || w > MEGAPIXEL || h > MEGAPIXEL)
+		return -1;
+	return (w * h + MEGAPIXEL - 1) / MEGAPIXEL;
 }
 
 /* Of 8, "8" or "8s". */
@@ -216,9 +232,10 @@ evaluate(struct slice formula, struct jtext input, bool allows_maximum,
 		}
 		is_known = is_known && decimal_add_times(sum, 1, product) == 0;
 	}
-	if (is_known)
-		memcpy(ret, sum, DECIMAL_MAX);
-	return is_known ? 0 : PO_ENOENT;
+	if (!is_known)
+		return PO_ENOENT;
+	memcpy(ret, sum, DECIMAL_MAX);
+	return 0;
 }
 
 int

@@ -2,13 +2,16 @@
  * list_price.c - prices a response by the price lists that apply to its
  * provider.
  */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "provider/parts.h"
 #include "provider/price/pricing.h"
@@ -19,15 +22,15 @@
 static bool
 has_host(struct slice vendor, struct slice host)
 {
-	const struct slice	 name = pricelist_attribute(vendor, "host");
-	const char		*star = name.len > 0 ?
-				    memchr(name.at, '*', name.len) : NULL;
-	size_t			 head, tail;
+	const struct slice name = pricelist_attribute(vendor, "host");
+	const char *star = memchr(text_or_empty(name.at), '*', name.len);
 
 	if (star == NULL)
 		return slice_equal(name, host);
-	head = (size_t)(star - name.at);
-	tail = name.len - head - 1;
+
+	const size_t head = (size_t)(star - name.at);
+	const size_t tail = name.len - head - 1;
+
 	return host.len >= name.len && memcmp(host.at, name.at, head) == 0 &&
 	    memcmp(host.at + host.len - tail, star + 1, tail) == 0;
 }
@@ -50,8 +53,9 @@ find_vendor(const struct provider *p)
 	for (v = pricelist_vendors(); v->at != NULL; v++)
 		if (has_host(*v, host))
 			return pricelist_name(*v);
-	return slice_of(strcmp(p->cost.list, "auto") != 0 ? p->cost.list :
-	    NULL);
+	if (strcmp(p->cost.list, "auto") == 0)
+		return (struct slice){};
+	return slice_of(p->cost.list);
 }
 
 struct slice
@@ -70,7 +74,9 @@ listed_resells(struct slice vendor)
 {
 	const struct slice	*v = pricelist_next_block(vendor, NULL);
 
-	return v != NULL ? pricelist_attribute(*v, "resells") : slice_of(NULL);
+	if (v == NULL)
+		return (struct slice){};
+	return pricelist_attribute(*v, "resells");
 }
 
 bool
@@ -91,31 +97,30 @@ listed_next_name(struct slice *list, struct slice *ret)
 int
 provider_import_prices(struct provider *p, struct desc *d, struct slice list)
 {
-	const struct slice	 vendor = provider_vendor(p);
-	const struct slice	 resold = listed_resells(vendor);
-	struct slice		 rest = list, block, name, others;
-	struct buf		 text;
-	int			 rc = 0;
+	const struct slice vendor = provider_vendor(p);
+	const struct slice resold = listed_resells(vendor);
+	SCOPED_BUF struct buf text = { .max = PRICELIST_MAX };
+	struct slice rest = list, block;
 
-	buf_init(&text, PRICELIST_MAX);
-	while (rc == 0 && pricelist_next(&rest, "vendor", &block)) {
-		others = resold;
-		name = vendor;
+	while (pricelist_next(&rest, "vendor", &block)) {
+		struct slice others = resold, name = vendor;
+
 		do {
 			if (slice_equal(pricelist_name(block), name))
-				rc = buf_put(&text, block.at, block.len);
-		} while (rc == 0 && listed_next_name(&others, &name));
+				buf_put(&text, block.at, block.len);
+		} while (listed_next_name(&others, &name));
 	}
-	if (rc == 0)
-		rc = user_rates_put(p, list, &text);
-	if (rc == 0 && (buf_left(&text) > 0 || p->cost.imported != NULL)) {
-		rc = desc_set(d, "cost.imported",
-		    (const char *[]){ buf_text(&text) }, 1, NULL, 0);
-		mem_free(p->cost.imported);
-		p->cost.cache = (struct listing_cache){ 0 };
-		p->cost.imported = buf_steal(&text, &block.len);
-	}
-	buf_done(&text);
+	if (user_rates_put(p, list, &text) != 0)
+		return PO_ENOMEM;
+	if (buf_left(&text) == 0 && p->cost.imported == NULL)
+		return 0;
+
+	const int rc = desc_set(d, "cost.imported",
+	    (const char *[]){ buf_text(&text) }, 1, NULL, 0);
+
+	mem_free(p->cost.imported);
+	p->cost.cache = (struct listing_cache){};
+	p->cost.imported = buf_steal(&text, NULL);
 	return rc;
 }
 
@@ -128,8 +133,9 @@ struct search {
 const char *
 listed_rank_date(struct slice block)
 {
-	return user_rates_is_block(block) ? "9999-99-99" :
-	    pricelist_attribute(block, "date").at;
+	if (user_rates_is_block(block))
+		return "9999-99-99";
+	return pricelist_attribute(block, "date").at;
 }
 
 /* Of two equally good matches, the one from the newer list is kept. */
@@ -254,8 +260,9 @@ listed_entry(const struct provider *p, const char *model,
 		    strcmp(c->slots[i].model, model) == 0)
 			return c->slots[i].entry;
 	entry = provider_listing(p, model, &vendor);
-	*ret_currency = vendor.at == NULL && p->cost.currency.code != NULL ?
-	    p->cost.currency.code : "USD";
+	*ret_currency = "USD";
+	if (vendor.at == NULL)
+		*ret_currency = text_or(p->cost.currency.code, "USD");
 	if (model != NULL && strlen(model) < sizeof(c->slots[0].model)) {
 		i = c->next++ % 2;
 		memcpy(c->slots[i].model, model, strlen(model) + 1);
@@ -310,9 +317,12 @@ struct rate_query
 listed_query(const struct provider *p, const struct task_context *task,
     const char *tier, int64_t input_tokens)
 {
-	return (struct rate_query){ task->marked_us > 0 ?
-	    task->marked_us / 1000000 : time(NULL),
-	    p->cost.tier != NULL ? p->cost.tier : tier, input_tokens, { 0 } };
+	struct rate_query q = { .time_s = task->marked_us / 1000000,
+	    .tier = text_or(p->cost.tier, tier), .input_tokens = input_tokens };
+
+	if (task->marked_us <= 0)
+		q.time_s = time(NULL);
+	return q;
 }
 
 static int
@@ -323,11 +333,12 @@ add_tokens(const struct provider *p, const struct task_context *task,
 				    t->counts[METER_IN]);
 	struct rates		 rates;
 
-	pricelist_rates(listed_entry(p, t->model[0] != '\0' ? t->model :
-	    task->model, ret_currency), &q, &rates);
+	pricelist_rates(listed_entry(p, text_filled_or(t->model, task->model),
+	    ret_currency), &q, &rates);
 	/* The standard rates give only an estimate for another tier. */
-	return rates_cover(&rates, &q) ? tokens_price(t, &rates, sum) :
-	    PO_ENOENT;
+	if (!rates_cover(&rates, &q))
+		return PO_ENOENT;
+	return tokens_price(t, &rates, sum);
 }
 
 /* InvokeModel's bodies differ by model, but its headers do not. */
@@ -343,15 +354,18 @@ read_bedrock_headers(const struct answer *a, struct usage *t)
 		{ "x-amzn-bedrock-cache-read-input-token-count", METER_CACHED },
 		{ "x-amzn-bedrock-cache-write-input-token-count", METER_WRITE }
 	};
-	const char	*text;
-	int64_t		 n;
 
-	for (size_t i = 0; i < sizeof(headers) / sizeof(*headers); i++)
-		if ((text = answer_header(a, headers[i].name)) != NULL && (n =
-		    json_count((struct jtext){ text, strlen(text) })) >= 0) {
+	for (size_t i = 0; i < countof(headers); i++) {
+		const struct slice text =
+		    slice_of(answer_header(a, headers[i].name));
+		const int64_t n =
+		    json_count((struct jtext){ text.at, text.len });
+
+		if (n >= 0) {
 			t->counts[headers[i].meter] = n;
 			t->is_reported = true;
 		}
+	}
 	t->counts[METER_IN] += t->counts[METER_CACHED] + t->counts[METER_WRITE];
 }
 
@@ -359,11 +373,10 @@ int
 listed_cost(const struct provider *p, const struct task_context *task,
     const struct view *view, char *sum, const char **ret_currency)
 {
-	const struct jtext	 response = cost_root(p, view);
-	struct jtext_iter	 it;
-	struct jtext		 entry;
-	struct usage		 total, step;
-	int			 rc = 0;
+	const struct jtext response = cost_root(p, view);
+	struct jtext_iter it;
+	struct jtext entry;
+	struct usage total;
 
 	usage_read(p->cost.format, response, &total);
 	if (strcmp(p->cost.format, "bedrock") == 0) {
@@ -378,11 +391,17 @@ listed_cost(const struct provider *p, const struct task_context *task,
 		total.model[0] = '\0';
 	/* The totals omit compaction and advisors, which have other rates. */
 	jtext_iter_init(&it, json_at(response, "usage/iterations"));
-	while (rc == 0 && jtext_iter_next(&it, NULL, &entry)) {
+	while (jtext_iter_next(&it, NULL, &entry)) {
 		memset(total.counts, 0, METER_SECONDS * sizeof(int64_t));
-		step = total;
+
+		struct usage step = total;
+
 		usage_read_iteration(entry, &step);
-		rc = add_tokens(p, task, &step, sum, ret_currency);
+
+		const int rc = add_tokens(p, task, &step, sum, ret_currency);
+
+		if (rc != 0)
+			return rc;
 	}
-	return rc != 0 ? rc : add_tokens(p, task, &total, sum, ret_currency);
+	return add_tokens(p, task, &total, sum, ret_currency);
 }

@@ -32,8 +32,11 @@ maximum(const struct rates *own, const struct rates *listed, const char *name,
 	char	 text[DECIMAL_MAX];
 	int64_t	 n;
 
-	return (rates_get(own, name, text) || rates_get(listed, name, text)) &&
-	    num_parse_i64(text, 1, INT32_MAX, &n) == 0 ? n : fallback;
+	if (!rates_get(own, name, text) && !rates_get(listed, name, text))
+		return fallback;
+	if (num_parse_i64(text, 1, INT32_MAX, &n) != 0)
+		return fallback;
+	return n;
 }
 
 static void
@@ -66,9 +69,10 @@ image_pixels(struct jtext size)
 	int64_t	 width, height;
 
 	json_copy(size, text, sizeof(text));
-	return num_parse_i64(strsep(&rest, "x"), 1, 1 << 16, &width) == 0 &&
-	    rest != NULL && num_parse_i64(rest, 1, 1 << 16, &height) == 0 ?
-	    width * height : IMAGE_PIXELS_MAX;
+	if (num_parse_i64(strsep(&rest, "x"), 1, 1 << 16, &width) != 0 ||
+	    rest == NULL || num_parse_i64(rest, 1, 1 << 16, &height) != 0)
+		return IMAGE_PIXELS_MAX;
+	return width * height;
 }
 
 static bool
@@ -84,14 +88,20 @@ is_family(const char *model, const char *name)
 int64_t
 image_maximum(const char *model, struct jtext request)
 {
-	const struct jtext	 quality = json_at(request, "quality");
-	const bool		 is_low = jtext_is(quality, "low");
-	const bool		 is_medium = jtext_is(quality, "medium");
-	int64_t			 side = is_low ? 16 : is_medium ? 48 : 96;
+	const struct jtext quality = json_at(request, "quality");
+	const bool is_low = jtext_is(quality, "low");
+	const bool is_medium = jtext_is(quality, "medium");
+	int64_t tokens = IMAGE_TOKENS_HIGH, side = 96;
 
+	if (is_low) {
+		tokens = IMAGE_TOKENS_LOW;
+		side = 16;
+	} else if (is_medium) {
+		tokens = IMAGE_TOKENS_MEDIUM;
+		side = 48;
+	}
 	if (is_family(model, "gpt-image-1"))
-		return is_low ? IMAGE_TOKENS_LOW : is_medium ?
-		    IMAGE_TOKENS_MEDIUM : IMAGE_TOKENS_HIGH;
+		return tokens;
 	if (is_family(model, "gpt-image-2.5") &&
 	    (is_medium || jtext_is(quality, "high")))
 		side /= 2;
@@ -114,7 +124,8 @@ token_limits_widen_image(struct token_limits *l, const char *model,
 	for (name = inputs; *name != NULL; name++) {
 		v = json_at(request, *name);
 		if (jtext_type(v) != JTEXT_ARRAY) {
-			l->in += jtext_is_empty(v) ? 0 : IMAGE_INPUT_TOKENS;
+			if (!jtext_is_empty(v))
+				l->in += IMAGE_INPUT_TOKENS;
 			continue;
 		}
 		jtext_iter_init(&it, v);

@@ -3,11 +3,14 @@
  */
 #include "provider/price/pricelist.h"
 
+#include <sys/param.h>
+
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/num.h"
 #include "provider/parts.h"
@@ -16,7 +19,7 @@
 struct slice
 slice_of(const char *text)
 {
-	return (struct slice){ text, text != NULL ? strlen(text) : 0 };
+	return (struct slice){ text, strlen(text_or_empty(text)) };
 }
 
 bool
@@ -35,7 +38,7 @@ slice_is(struct slice s, const char *text)
 void
 slice_copy(struct slice s, char *ret, size_t size)
 {
-	(void)snprintf(ret, size, "%.*s", (int)s.len, s.len > 0 ? s.at : "");
+	(void)snprintf(ret, size, "%.*s", (int)s.len, text_or_empty(s.at));
 }
 
 static struct slice
@@ -51,12 +54,14 @@ take(struct slice *rest, size_t len)
 struct slice
 slice_until(struct slice *rest, char separator)
 {
-	const char	*end = rest->len > 0 ?
-			    memchr(rest->at, separator, rest->len) : NULL;
-	struct slice	 front = take(rest, end != NULL ?
-			    (size_t)(end - rest->at) : rest->len);
+	const char *end = memchr(text_or_empty(rest->at), separator, rest->len);
 
-	(void)take(rest, end != NULL);
+	if (end == NULL)
+		return take(rest, rest->len);
+
+	const struct slice front = take(rest, (size_t)(end - rest->at));
+
+	(void)take(rest, 1);
 	return front;
 }
 
@@ -130,14 +135,14 @@ pricelist_attribute(struct slice block, const char *key)
 static bool
 has_form(struct slice s, const char *form)
 {
-	size_t	 i;
-
 	if (s.len != strlen(form))
 		return false;
-	for (i = 0; i < s.len; i++)
-		if (form[i] == '9' ? !isdigit((unsigned char)s.at[i]) :
-		    s.at[i] != form[i])
+	for (size_t i = 0; i < s.len; i++) {
+		if (form[i] == '9' && isdigit((unsigned char)s.at[i]))
+			continue;
+		if (s.at[i] != form[i])
 			return false;
+	}
 	return true;
 }
 
@@ -168,10 +173,12 @@ match_start(struct slice name, bool has_versions, const char *model)
 		return NAME_EXACT;
 	if (has_versions && is_version(model))
 		return NAME_VERSION;
-	return (*model == '-' || *model == '@') &&
-	    (has_form(slice_of(model + 1), "2099-99-99") ||
-	    has_form(slice_of(model + 1), "20999999")) ? NAME_DATED :
-	    NAME_OTHER;
+	if (*model != '-' && *model != '@')
+		return NAME_OTHER;
+	if (has_form(slice_of(model + 1), "2099-99-99") ||
+	    has_form(slice_of(model + 1), "20999999"))
+		return NAME_DATED;
+	return NAME_OTHER;
 }
 
 enum name_match
@@ -227,16 +234,18 @@ pricelist_shipped_entry(const char *vendor, struct slice model)
 static bool
 read_price(struct slice text, char ret[DECIMAL_MAX])
 {
-	const struct slice	 number = slice_until(&text, '/');
-	const char		*scale = text.len == 0 ? "1" :
-				    slice_is(text, "M") ? "0.000001" :
-				    slice_is(text, "K") ? "0.001" : NULL;
-	char			 copy[DECIMAL_MAX];
+	const char *scale = "1";
+	char number[DECIMAL_MAX];
 
-	(void)snprintf(copy, sizeof(copy), "%.*s", (int)number.len, number.at);
-	return scale != NULL && copy[0] != '-' &&
-	    num_decimal_check(copy) == 0 &&
-	    num_decimal_mul(copy, scale, ret, DECIMAL_MAX) == 0;
+	slice_copy(slice_until(&text, '/'), number, sizeof(number));
+	if (slice_is(text, "M"))
+		scale = "0.000001";
+	else if (slice_is(text, "K"))
+		scale = "0.001";
+	else if (text.len > 0)
+		return false;
+	return number[0] != '-' && num_decimal_check(number) == 0 &&
+	    num_decimal_mul(number, scale, ret, DECIMAL_MAX) == 0;
 }
 
 static long
@@ -249,10 +258,15 @@ minute_of(const char *text)
 static enum formula_kind
 formula_kind(struct slice key)
 {
-	return slice_is(key, "cost") ? FORMULA_COST :
-	    slice_is(key, "bound") ? FORMULA_BOUND :
-	    slice_is(key, "most") ? FORMULA_MOST :
-	    slice_is(key, "about") ? FORMULA_ABOUT : FORMULA_NONE;
+	if (slice_is(key, "cost"))
+		return FORMULA_COST;
+	if (slice_is(key, "bound"))
+		return FORMULA_BOUND;
+	if (slice_is(key, "most"))
+		return FORMULA_MOST;
+	if (slice_is(key, "about"))
+		return FORMULA_ABOUT;
+	return FORMULA_NONE;
 }
 
 enum formula_kind
@@ -398,9 +412,11 @@ read_term(struct slice key, struct slice value, const struct rate_query *q)
 		return TERM_BAD;
 	memcpy(text, value.at, value.len);
 	text[value.len] = '\0';
-	if (slice_is(key, "ends"))
-		return has_form(value, "9999-99-99") &&
-		    day_parse(text, &n) == 0 ? TERM_NOTE : TERM_BAD;
+	if (slice_is(key, "ends")) {
+		if (!has_form(value, "9999-99-99") || day_parse(text, &n) != 0)
+			return TERM_BAD;
+		return TERM_NOTE;
+	}
 	if (slice_is(key, "tier")) {
 		holds = strcasecmp(text, q->tier) == 0;
 	} else if (slice_is(key, "from")) {
@@ -527,7 +543,9 @@ pricelist_number(const char *text)
 
 	if (decimal_to_i64(text, "1000000000000000", &n) == 0)
 		return (double)n / 1e15;
-	return decimal_to_i64(text, "1", &n) == 0 ? (double)n : 1e19;
+	if (decimal_to_i64(text, "1", &n) == 0)
+		return (double)n;
+	return 1e19;
 }
 
 double
@@ -535,14 +553,15 @@ rates_number(const struct rates *r, const char *name)
 {
 	char	 text[DECIMAL_MAX];
 
-	return rates_get(r, name, text) ? pricelist_number(text) : -1;
+	if (!rates_get(r, name, text))
+		return -1;
+	return pricelist_number(text);
 }
 
 void
 pricelist_format(double value, char ret[DECIMAL_MAX])
 {
-	int	 len = snprintf(ret, DECIMAL_MAX, "%.9f",
-		    value < 1e9 ? value : 1e9);
+	int	 len = snprintf(ret, DECIMAL_MAX, "%.9f", MIN(value, 1e9));
 
 	while (ret[len - 1] == '0')
 		len--;
@@ -552,19 +571,22 @@ pricelist_format(double value, char ret[DECIMAL_MAX])
 static bool
 is_rate_line(struct slice line)
 {
-	const struct rate_query	 any = { .tier = "" };
-	struct slice		 key, value;
-	char			 price[DECIMAL_MAX];
-	enum term		 term;
-	size_t			 count = 0;
+	const struct rate_query any = { .tier = "" };
+	struct slice value;
+	size_t count = 0;
 
 	while ((value = slice_word(&line)).len > 0 && *value.at != '#') {
-		key = slice_until(&value, '=');
-		term = read_term(key, value, &any);
-		if (formula_kind(key) != FORMULA_NONE ?
-		    formula_value(value, any.input, price) == PO_EINVAL :
-		    term == TERM_RATE ? !read_price(value, price) :
-		    term == TERM_BAD || (term != TERM_NOTE && count > 0))
+		const struct slice key = slice_until(&value, '=');
+		const enum term term = read_term(key, value, &any);
+		char price[DECIMAL_MAX];
+
+		if (formula_kind(key) != FORMULA_NONE) {
+			if (formula_value(value, any.input, price) == PO_EINVAL)
+				return false;
+		} else if (term == TERM_RATE) {
+			if (!read_price(value, price))
+				return false;
+		} else if (term == TERM_BAD || (term != TERM_NOTE && count > 0))
 			return false;
 		count += term == TERM_RATE || term == TERM_NOTE;
 	}

@@ -46,8 +46,11 @@ pricelist_vendors(void)
 const struct slice *
 pricelist_next_block(struct slice vendor, const struct slice *after)
 {
-	for (const struct slice *b = after != NULL ? after + 1 :
-	    pricelist_vendors(); b->at != NULL; b++)
+	const struct slice *b = pricelist_vendors();
+
+	if (after != NULL)
+		b = after + 1;
+	for (; b->at != NULL; b++)
 		if (indexes[b - blocks].vendor.len == vendor.len &&
 		    slice_equal(indexes[b - blocks].vendor, vendor))
 			return b;
@@ -57,11 +60,14 @@ pricelist_next_block(struct slice vendor, const struct slice *after)
 static void
 add_name(struct slice pattern, struct slice entry)
 {
-	const size_t	 len = pattern.at[0] == '*' ? 0 :
-			    pattern.len - (pattern.at[pattern.len - 1] == '*');
+	struct name *n = &names[nnames++];
 
-	names[nnames++] = (struct name){ pattern, entry, (unsigned int)len,
-	    len > 0 ? tolower((unsigned char)pattern.at[len - 1]) : 0 };
+	*n = (struct name){ .pattern = pattern, .entry = entry };
+	if (pattern.at[0] == '*')
+		return;
+	n->stem_len = (unsigned int)pattern.len -
+	    (pattern.at[pattern.len - 1] == '*');
+	n->last = tolower((unsigned char)pattern.at[n->stem_len - 1]);
 }
 
 static void

@@ -4,6 +4,7 @@
  * The shipped dates are in blocks named VENDOR-ends, so that an import of newer
  * prices does not hide them.
  */
+#include "common/choice.h"
 #include "provider/price/retirement.h"
 
 #include <stdio.h>
@@ -86,5 +87,6 @@ retirement_describe(const struct retirement *r, const char *model,
 {
 	(void)snprintf(ret, RETIREMENT_TEXT_MAX, "%.128s %s on %s%s%s", model,
 	    r->has_ended ? "was shut down" : "will be shut down", r->day,
-	    r->successor[0] != '\0' ? "; its successor is " : "", r->successor);
+	    text_if(r->successor[0] != '\0', "; its successor is "),
+	    r->successor);
 }

@@ -4,6 +4,7 @@
  * Bills correct the requests of one tariff, so a correction ends when the user
  * changes any of these (sql/functions/money/correction.sql).
  */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -101,8 +102,7 @@ is_later_usage(const struct cost_term *term)
 
 	if (term->name == NULL || s->count == 0)
 		return false;
-	for (size_t i = 0; i < sizeof(later_usages) / sizeof(*later_usages);
-	    i++)
+	for (size_t i = 0; i < countof(later_usages); i++)
 		if (strcmp(term->name, later_usages[i].name) == 0 && strcmp(
 		    s->segments[s->count - 1], later_usages[i].member) == 0)
 			return true;

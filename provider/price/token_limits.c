@@ -4,8 +4,13 @@
  * A token is at least one byte, so the size of a text request limits its input.
  * What the request leaves open is limited only by the model (model_limits.c).
  */
+#include <sys/param.h>
+
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
+#include "common/scope.h"
 #include "provider/forward.h"
 #include "provider/price/usage.h"
 
@@ -122,9 +127,11 @@ token_limits_has_vendor_tools(struct jtext tools)
 static int64_t
 image_tokens(struct jtext quality)
 {
-	return jtext_is(quality, "high") ? IMAGE_TOKENS_HIGH :
-	    jtext_is(quality, "medium") ? IMAGE_TOKENS_MEDIUM :
-	    IMAGE_TOKENS_LOW;
+	if (jtext_is(quality, "high"))
+		return IMAGE_TOKENS_HIGH;
+	if (jtext_is(quality, "medium"))
+		return IMAGE_TOKENS_MEDIUM;
+	return IMAGE_TOKENS_LOW;
 }
 
 /*
@@ -134,21 +141,23 @@ image_tokens(struct jtext quality)
 static struct jtext
 settings_of(struct jtext request, struct buf *out)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, v;
-	int			 rc = 0;
+	struct jtext_iter it;
+	struct jtext key, v;
 
 	if (request.len <= LONG_VALUE || jtext_type(request) != JTEXT_OBJECT)
 		return request;
-	jtext_iter_init(&it, request);
-	while (rc == 0 && jtext_iter_next(&it, &key, &v)) {
+	jout_object(out, NULL);
+	for (jtext_iter_init(&it, request); jtext_iter_next(&it, &key, &v);) {
 		if (v.len > LONG_VALUE && jtext_type(v) != JTEXT_OBJECT &&
 		    !jtext_is(key, "tools"))
 			v = (struct jtext){ "true", 4 };
-		rc = buf_printf(out, "%c%.*s:%.*s", buf_left(out) == 0 ? '{' :
-		    ',', (int)key.len, key.at, (int)v.len, v.at);
+		buf_printf(out, "%s%.*s:%.*s", text_if(buf_left(out) > 1, ","),
+		    (int)key.len, key.at, (int)v.len, v.at);
 	}
-	return rc == 0 && buf_putc(out, '}') == 0 ? jtext_of(out) : request;
+	jout_end_object(out);
+	if (buf_status(out) != 0)
+		return request;
+	return jtext_of(out);
 }
 
 static void
@@ -160,7 +169,7 @@ read_settings(const char *format, struct jtext request, int64_t prompts,
 	if (n < CHOICES_MAX)
 		n *= prompts;
 	l->out = largest(request, maxima, 0);
-	l->choices = n < CHOICES_MAX ? n : CHOICES_MAX;
+	l->choices = MIN(n, CHOICES_MAX);
 	l->is_regional = jtext_is(json_at(request, "inference_geo"), "us");
 	json_copy(json_at(request, "service_tier"), l->tier, sizeof(l->tier));
 	json_copy(json_at(request, "serviceTier"), l->tier, sizeof(l->tier));
@@ -190,14 +199,14 @@ count_prompts(struct jtext request)
 		return 1;
 	for (jtext_iter_init(&it, v); jtext_iter_next(&it, NULL, &v);)
 		n += jtext_type(v) != JTEXT_NUMBER;
-	return n > 0 ? n : 1;
+	return MAX(n, 1);
 }
 
 void
 token_limits_read(const char *format, struct jtext request,
     struct token_limits *l)
 {
-	struct buf	 settings;
+	SCOPED_BUF struct buf settings = { .max = request.len + 1 };
 
 	*l = (struct token_limits){ .typical_in = (int64_t)request.len / 4,
 	    .in = (int64_t)request.len + TEMPLATE_TOKENS };
@@ -207,8 +216,6 @@ token_limits_read(const char *format, struct jtext request,
 	    strlen(FORWARD_OMITTED)) != NULL;
 	scan_members(request, l);
 	content_scan(request, l);
-	buf_init(&settings, request.len + 1);
 	read_settings(format, settings_of(request, &settings),
 	    count_prompts(request), l);
-	buf_done(&settings);
 }

@@ -42,12 +42,15 @@ static const struct {
 int
 decimal_add_times(char sum[DECIMAL_MAX], int64_t count, const char *each)
 {
-	char	 part[DECIMAL_MAX];
-	int	 rc;
+	char part[DECIMAL_MAX];
 
 	(void)snprintf(part, sizeof(part), "%lld", (long long)count);
-	rc = num_decimal_mul(part, each, part, sizeof(part));
-	return rc != 0 ? rc : num_decimal_add(sum, part, sum, DECIMAL_MAX);
+
+	const int rc = num_decimal_mul(part, each, part, sizeof(part));
+
+	if (rc != 0)
+		return rc;
+	return num_decimal_add(sum, part, sum, DECIMAL_MAX);
 }
 
 static bool
@@ -75,25 +78,30 @@ int
 tokens_price(const struct usage *t, const struct rates *rates,
     char sum[DECIMAL_MAX])
 {
-	char		 each[DECIMAL_MAX];
-	int64_t		 left[METER_MAX + 1] = { 0 };
-	enum meter	 up;
-	bool		 is_priced = false;
-	int		 m, rc = 0;
+	char each[DECIMAL_MAX];
+	int64_t left[METER_MAX + 1] = {};
+	bool is_priced = false;
 
 	memcpy(left, t->counts, sizeof(t->counts));
-	for (m = METER_MAX - 1; m >= 0 && rc == 0; m--) {
+	for (int m = METER_MAX - 1; m >= 0; m--) {
+		int rc = 0;
+
 		if (left[m] <= 0 || !meter_rate(rates, m, each))
 			continue;
 		is_priced = true;
 		if (t->is_regional && m < METER_SECONDS)
 			rc = num_decimal_mul(each, REGIONAL_FACTOR, each,
 			    sizeof(each));
-		if (rc == 0)
-			rc = decimal_add_times(sum, left[m], each);
+		if (rc != 0)
+			return rc;
+		if ((rc = decimal_add_times(sum, left[m], each)) != 0)
+			return rc;
 		left[meters[m].modality] -= left[m];
-		for (up = meters[m].parent; up != NONE; up = meters[up].parent)
+		for (enum meter up = meters[m].parent; up != NONE;
+		    up = meters[up].parent)
 			left[up] -= left[m];
 	}
-	return is_priced || rates_get(rates, "in", each) ? rc : PO_ENOENT;
+	if (!is_priced && !rates_get(rates, "in", each))
+		return PO_ENOENT;
+	return 0;
 }

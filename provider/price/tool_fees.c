@@ -7,6 +7,7 @@
 #include "provider/price/fees.h"
 
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -53,7 +54,7 @@ add_named(bool has_fee[WORK_MAX], struct jtext name)
 {
 	int	 fee = FEE_OTHER;
 
-	for (size_t i = 0; i < sizeof(tools) / sizeof(*tools); i++)
+	for (size_t i = 0; i < countof(tools); i++)
 		if (jtext_starts(name, tools[i].prefix)) {
 			fee = tools[i].fee;
 			break;

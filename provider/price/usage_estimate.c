@@ -5,11 +5,15 @@
  * Without this the task would count at its reservation, which may be the
  * model's maximum.  Hidden reasoning and stored context are not seen here.
  */
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <string.h>
 
 #include "common/err.h"
 #include "common/num.h"
+#include "common/scope.h"
+#include "common/text.h"
 #include "provider/parts.h"
 #include "provider/price/usage.h"
 
@@ -21,11 +25,8 @@ is_output(struct jtext key)
 	static const char *const names[] = { "content", "text", "delta",
 	    "arguments", "partial_json", "reasoning", "reasoning_content",
 	    "thinking", "refusal", "transcript", NULL };
-	const char *const	*name = names;
 
-	while (*name != NULL && !jtext_is(key, *name))
-		name++;
-	return *name != NULL;
+	return json_is_among(key, names);
 }
 
 /* A piece of a stream is at least one token. */
@@ -36,7 +37,7 @@ string_tokens(struct jtext v)
 
 	if (jtext_type(v) != JTEXT_STRING || bytes == 0)
 		return 0;
-	return bytes < TOKEN_BYTES ? 1 : (bytes + 1) / TOKEN_BYTES;
+	return MAX(1, (bytes + 1) / TOKEN_BYTES);
 }
 
 int64_t
@@ -65,17 +66,21 @@ text_tokens(struct jtext event)
 static int
 price_own(const struct price *own, const struct usage *t, char *sum)
 {
-	const char	*usage;
-	size_t		 i;
-	int		 rc = 0;
+	for (size_t i = 0; i < own->count; i++) {
+		int64_t count = 0;
 
-	for (i = 0; rc == 0 && i < own->count; i++) {
-		usage = own->parts[i].usage != NULL ? own->parts[i].usage : "";
-		rc = decimal_add_times(sum, strcmp(usage, "in") == 0 ?
-		    t->counts[METER_IN] : strcmp(usage, "out") == 0 ?
-		    t->counts[METER_OUT] : 0, own->parts[i].each);
+		if (text_is_same(own->parts[i].usage, "in"))
+			count = t->counts[METER_IN];
+		else if (text_is_same(own->parts[i].usage, "out"))
+			count = t->counts[METER_OUT];
+
+		const int rc = decimal_add_times(sum, count,
+		    own->parts[i].each);
+
+		if (rc != 0)
+			return rc;
 	}
-	return rc;
+	return 0;
 }
 
 static void
@@ -97,9 +102,12 @@ price(const struct provider *p, const struct task_context *task,
 	if (own != NULL)
 		ret->currency = p->cost.currency.code;
 	pricelist_rates(entry, &q, &rates);
-	if ((own != NULL ? price_own(own, t, sum) : tokens_price(t, &rates,
-	    sum)) != 0 || ret->currency == NULL ||
-	    num_decimal_check(sum) != 0 || !decimal_is_above(sum, "0"))
+	if (own != NULL && price_own(own, t, sum) != 0)
+		return;
+	if (own == NULL && tokens_price(t, &rates, sum) != 0)
+		return;
+	if (ret->currency == NULL || num_decimal_check(sum) != 0 ||
+	    !decimal_is_above(sum, "0"))
 		return;
 	(void)snprintf(ret->amount, sizeof(ret->amount), "%s", sum);
 	fees_add(p, task, view, ret);
@@ -118,17 +126,15 @@ static int
 complete(const struct provider *p, const struct task_context *task,
     int64_t arrived, struct usage *t, struct token_limits *l)
 {
-	struct buf	 input;
-	int		 rc;
-
 	if (task->input == NULL)
 		return PO_ENOENT;
-	buf_init(&input, 6 * task->input_len + 64);
-	if ((rc = jtext_clean(task->input, task->input_len, &input)) == 0)
-		token_limits_read(p->cost.format, jtext_of(&input), l);
-	buf_done(&input);
+
+	SCOPED_BUF struct buf input = { .max = 6 * task->input_len + 64 };
+	const int rc = jtext_clean(task->input, task->input_len, &input);
+
 	if (rc != 0)
 		return rc == PO_ENOMEM ? rc : PO_ENOENT;
+	token_limits_read(p->cost.format, jtext_of(&input), l);
 	if (t->counts[METER_IN] == 0)
 		t->counts[METER_IN] = l->typical_in;
 	if (l->out > 0 && arrived > l->out)
@@ -172,8 +178,12 @@ estimate_response(const struct provider *p, const struct task_context *task,
 		price(p, task, view, &t, ret);
 		return 0;
 	}
-	rc = complete(p, task, view->body.at != NULL ? text_tokens(view->body) :
-	    (int64_t)a->body_len / TOKEN_BYTES, &t, &l);
+
+	int64_t arrived = (int64_t)a->body_len / TOKEN_BYTES;
+
+	if (view->body.at != NULL)
+		arrived = text_tokens(view->body);
+	rc = complete(p, task, arrived, &t, &l);
 	/* A bound that the request states is near enough, and safer. */
 	if (rc == 0 && (a->status / 100 == 4 || ((l.is_in_open ||
 	    l.is_out_open) && strcmp(p->cost.format, "images") != 0)))

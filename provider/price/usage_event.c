@@ -9,14 +9,13 @@
 #include <string.h>
 
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "provider/parts.h"
 #include "provider/price/usage.h"
 
 enum { LINE_MAX_BYTES = 64 << 20 };
-
-static const char	option[] =
-    "{\"stream_options\":{\"include_usage\":true";
 
 /* Azure rejects the option in old API versions and with data sources. */
 static bool
@@ -35,59 +34,63 @@ should_ask(const struct request *r, struct jtext body)
 	    (version == NULL || strcmp(version, "api-version=2024-09") >= 0);
 }
 
-static int
+/* Appends the members but one, and closes the object that out is in. */
+static void
 put_others(struct buf *out, struct jtext object, const char *except)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, v;
-	int			 rc = 0;
+	struct jtext_iter it;
+	struct jtext key, v;
 
-	jtext_iter_init(&it, object);
-	while (rc == 0 && jtext_iter_next(&it, &key, &v))
+	for (jtext_iter_init(&it, object); jtext_iter_next(&it, &key, &v);)
 		if (!jtext_is(key, except))
-			rc = buf_printf(out, ",%.*s:%.*s", (int)key.len, key.at,
+			buf_printf(out, ",%.*s:%.*s", (int)key.len, key.at,
 			    (int)v.len, v.at);
-	return rc == 0 ? buf_putc(out, '}') : rc;
+	jout_end_object(out);
 }
 
 /* The caller's bytes are kept unless they have options to merge with. */
-static int
+static void
 put_request(struct buf *out, const struct request *r, struct jtext body)
 {
-	const struct jtext	 options = json_at(body, "stream_options");
-	const char		*start = memchr(r->body, '{', r->body_len);
-	int			 rc = buf_puts(out, option);
+	const struct jtext options = json_at(body, "stream_options");
+	const char *start = memchr(r->body, '{', r->body_len);
 
-	if (rc == 0 && options.at != NULL)
-		return put_others(out, options, "include_usage") == 0 ?
-		    put_others(out, body, "stream_options") : PO_ENOMEM;
-	return rc == 0 && buf_puts(out, "},") == 0 ? buf_put(out, start + 1,
-	    r->body_len - (size_t)(start + 1 - r->body)) : PO_ENOMEM;
+	jout_object(out, NULL);
+	jout_object(out, "stream_options");
+	jout_bool(out, "include_usage", true);
+	if (options.at != NULL) {
+		put_others(out, options, "include_usage");
+		put_others(out, body, "stream_options");
+		return;
+	}
+	jout_end_object(out);
+	buf_putc(out, ',');
+	buf_put(out, start + 1, r->body_len - (size_t)(start + 1 - r->body));
 }
 
 int
 usage_event_ask(const struct provider *p, struct request *r)
 {
-	struct buf	 clean, out;
-	int		 rc;
-
 	/* A re-send under an idempotency key must be identical. */
 	if (!p->stream_rules.asks_usage || p->idem_ttl_s > 0 ||
 	    r->body == NULL ||
 	    memmem(r->body, r->body_len, "\"stream\"", 8) == NULL)
 		return 0;
-	buf_init(&clean, 6 * r->body_len + 64);
-	buf_init(&out, 6 * r->body_len + 128);
-	rc = jtext_clean(r->body, r->body_len, &clean);
-	if (rc == 0 && should_ask(r, jtext_of(&clean)) &&
-	    (rc = put_request(&out, r, jtext_of(&clean))) == 0) {
-		mem_free(r->body);
-		r->body = buf_steal(&out, &r->body_len);
-		rc = r->body != NULL ? 1 : PO_ENOMEM;
-	}
-	buf_done(&clean);
-	buf_done(&out);
-	return rc == 1 || rc == PO_ENOMEM ? rc : 0;
+
+	SCOPED_BUF struct buf clean = { .max = 6 * r->body_len + 64 };
+	SCOPED_BUF struct buf out = { .max = 6 * r->body_len + 128 };
+	const int rc = jtext_clean(r->body, r->body_len, &clean);
+
+	if (rc == PO_ENOMEM)
+		return rc;
+	if (rc != 0 || !should_ask(r, jtext_of(&clean)))
+		return 0;
+	put_request(&out, r, jtext_of(&clean));
+	if (buf_status(&out) != 0)
+		return PO_ENOMEM;
+	mem_free(r->body);
+	r->body = buf_steal(&out, &r->body_len);
+	return 1;
 }
 
 void
@@ -106,19 +109,16 @@ usage_filter_done(struct usage_filter *f)
 static bool
 is_usage_event(const char *line, size_t len)
 {
-	struct buf	 clean;
-	bool		 is_usage;
+	SCOPED_BUF struct buf clean = { .max = 6 * len + 64 };
 
 	if (len < 5 || memcmp(line, "data:", 5) != 0 ||
 	    memmem(line, len, "_tokens\"", 8) == NULL)
 		return false;
-	buf_init(&clean, 6 * len + 64);
-	is_usage = jtext_clean(line + 5, len - 5, &clean) == 0 &&
-	    !jtext_is_empty(json_at(jtext_of(&clean), "usage")) &&
+	if (jtext_clean(line + 5, len - 5, &clean) != 0)
+		return false;
+	return !jtext_is_empty(json_at(jtext_of(&clean), "usage")) &&
 	    jtext_is_empty(json_at(jtext_of(&clean), "choices")) &&
 	    jtext_is_empty(json_at(jtext_of(&clean), "error"));
-	buf_done(&clean);
-	return is_usage;
 }
 
 /* Quotes inside a JSON string are escaped, so these match only a member. */
@@ -140,8 +140,10 @@ put_line(struct usage_filter *f, struct buf *out)
 		if ((at = memmem(line, len, *null, strlen(*null))) == NULL)
 			continue;
 		head = (size_t)(at - line);
-		return buf_put(out, line, head) == 0 ? buf_put(out, at +
-		    strlen(*null), len - head - strlen(*null)) : PO_ENOMEM;
+		if (buf_put(out, line, head) != 0)
+			return PO_ENOMEM;
+		return buf_put(out, at + strlen(*null),
+		    len - head - strlen(*null));
 	}
 	return buf_put(out, line, len);
 }

@@ -4,11 +4,13 @@
 #include "provider/price/user_rates.h"
 
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/text.h"
 #include "provider/parts.h"
@@ -18,7 +20,6 @@ enum { WORD_MAX = 256 };
 struct scaling {
 	struct rates	 own, listed;	/* the standard rates */
 	struct buf	*out;
-	bool		 has_failed;
 };
 
 bool
@@ -39,8 +40,8 @@ user_rates_apply(const struct provider *p, struct slice block)
 static void
 put(struct scaling *s, const char *before, struct slice text)
 {
-	s->has_failed |= buf_printf(s->out, "%s%.*s", before, (int)text.len,
-	    text.len > 0 ? text.at : "") != 0;
+	buf_printf(s->out, "%s%.*s", before, (int)text.len,
+	    text_or_empty(text.at));
 }
 
 static void
@@ -73,7 +74,7 @@ factor_for(const struct scaling *s, const char *key)
 		{ "@(out?(_*)|reasoning|cost|bound|about|most)", "out", "in" }
 	};
 
-	for (size_t i = 0; i < sizeof(followers) / sizeof(*followers); i++)
+	for (size_t i = 0; i < countof(followers); i++)
 		if (fnmatch(followers[i][0], key, FNM_EXTMATCH) == 0)
 			return ratio(s, followers[i][1],
 			    ratio(s, followers[i][2], 1));
@@ -239,13 +240,16 @@ user_rates_put(const struct provider *p, struct slice list, struct buf *out)
 	struct scaling	 s = { .out = out };
 	struct slice	 rest = list, block, entry;
 
-	while (!s.has_failed && pricelist_next(&rest, "vendor", &block)) {
+	while (buf_status(out) == 0 &&
+	    pricelist_next(&rest, "vendor", &block)) {
 		if (!user_rates_apply(p, block))
 			continue;
 		put(&s, "\n", slice_line(&block));
 		put(&s, "", slice_of("\n"));
-		while (!s.has_failed && pricelist_next(&block, "model", &entry))
+		/* An entry reads the last byte, so there must be one. */
+		while (buf_status(out) == 0 &&
+		    pricelist_next(&block, "model", &entry))
 			put_entry(p, list, entry, &s);
 	}
-	return s.has_failed ? PO_ENOMEM : 0;
+	return buf_status(out);
 }

@@ -7,6 +7,8 @@
  */
 #include "worker/exec/exec.h"
 
+#include <sys/param.h>
+
 #include <ctype.h>
 #include <fcntl.h>
 #include <string.h>
@@ -16,6 +18,7 @@
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/statedir/locate.h"
 #include "common/text.h"
 #include "provider/json.h"
@@ -26,56 +29,56 @@ enum { EXTENSION_MAX = 12, HEX_PIECE = 8192, INPUT_MAX = 1 << 30 };
 static int
 write_hex(struct jtext hex, int to)
 {
-	struct codec_decoder	decoder = { .is_hex = true };
-	uint8_t			bytes[HEX_PIECE];
-	int			rc = 0;
+	struct codec_decoder decoder = { .is_hex = true };
 
-	for (size_t at = 1; rc == 0 && at + 1 < hex.len; at += HEX_PIECE) {
-		const size_t	left = hex.len - 1 - at;
-		size_t		used = 0;
+	for (size_t at = 1; at + 1 < hex.len; at += HEX_PIECE) {
+		uint8_t bytes[HEX_PIECE];
+		size_t used = 0;
+		int rc = codec_decode(&decoder, hex.at + at,
+		    MIN(hex.len - 1 - at, HEX_PIECE), bytes, &used);
 
-		rc = codec_decode(&decoder, hex.at + at,
-		    left < HEX_PIECE ? left : HEX_PIECE, bytes, &used);
-		if (rc == 0)
-			rc = fd_write_all(to, bytes, used);
+		if (rc != 0)
+			return rc;
+		if ((rc = fd_write_all(to, bytes, used)) != 0)
+			return rc;
 	}
-	return rc;
+	return 0;
 }
 
 /* A small attachment has come with the claim, and a large one is spooled. */
 static int
 write_bytes(struct exec *x, struct jtext file, int to)
 {
-	int	spool, rc;
-
 	if (x->job.body == NULL)
 		return write_hex(jtext_child(file, "hex"), to);
-	spool = open(x->job.body, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+
+	SCOPED_FD int spool = open(x->job.body,
+	    O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+
 	if (spool == -1)
 		return PO_EIO;
-	rc = fd_copy(spool, json_count(jtext_child(file, "spooled_at")),
+	return fd_copy(spool, json_count(jtext_child(file, "spooled_at")),
 	    json_count(jtext_child(file, "bytes")), to, loop_beat_due, x->w);
-	fd_close(&spool);
-	return rc;
 }
 
 /* PO_EINVAL: the bytes do not have the attachment's digest. */
 static int
 create_file(struct exec *x, struct jtext file, const char *path)
 {
-	int	fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
-	char	sum[SHA256_TEXT];
-	int	rc;
+	SCOPED_FD int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC,
+	    0640);
+	char sum[SHA256_TEXT];
 
 	if (fd == -1)
 		return PO_EIO;
-	rc = write_bytes(x, file, fd);
-	if (rc == 0)
-		rc = sha256_file(fd, loop_beat_due, x->w, sum);
-	if (rc == 0 && !jtext_is(jtext_child(file, "sha256"), sum))
-		rc = PO_EINVAL;
-	fd_close(&fd);
-	return rc;
+
+	int rc = write_bytes(x, file, fd);
+
+	if (rc != 0)
+		return rc;
+	if ((rc = sha256_file(fd, loop_beat_due, x->w, sum)) != 0)
+		return rc;
+	return jtext_is(jtext_child(file, "sha256"), sum) ? 0 : PO_EINVAL;
 }
 
 static bool
@@ -115,27 +118,27 @@ extension_of(const char *id, const char *type)
 static int
 put_path(struct exec *x, struct jtext file, unsigned int n, struct buf *out)
 {
-	char	*id = NULL, *type = NULL, *path = NULL;
-	int	 rc = jtext_dup_text(jtext_child(file, "path"), &id);
+	SCOPED_TEXT char *id = NULL;
+	SCOPED_TEXT char *type = NULL;
 
-	if (rc == 0)
-		rc = jtext_dup_text(jtext_child(file, "type"), &type);
-	if (rc == 0) {
-		path = mem_printf("%s/attachment-%u.%s", x->work, n,
-		    extension_of(id, type));
-		rc = path != NULL ? 0 : PO_ENOMEM;
+	if (jtext_dup_text(jtext_child(file, "path"), &id) != 0 ||
+	    jtext_dup_text(jtext_child(file, "type"), &type) != 0)
+		return PO_ENOMEM;
+
+	SCOPED_TEXT char *path = mem_printf("%s/attachment-%u.%s", x->work, n,
+	    extension_of(id, type));
+
+	if (path == NULL)
+		return PO_ENOMEM;
+	if (access(path, F_OK) == -1) {
+		int rc = create_file(x, file, path);
+
+		if (rc != 0)
+			return rc;
+		if ((rc = exec_list_input(x, type, path)) != 0)
+			return rc;
 	}
-	if (rc == 0 && access(path, F_OK) == -1) {
-		rc = create_file(x, file, path);
-		if (rc == 0)
-			rc = exec_list_input(x, type, path);
-	}
-	if (rc == 0)
-		rc = text_put_json(out, path, strlen(path));
-	mem_free(id);
-	mem_free(type);
-	mem_free(path);
-	return rc;
+	return text_put_json(out, path, strlen(path));
 }
 
 /*
@@ -165,26 +168,24 @@ put_string(struct exec *x, struct jtext files, struct jtext s, struct buf *out)
 static int
 fill_input(struct exec *x, struct jtext files)
 {
-	const char	*at = x->job.input, *done = at;
-	struct jtext	 s;
-	struct buf	 out;
-	int		 rc = 0;
+	SCOPED_BUF struct buf out = { .max = INPUT_MAX };
+	const char *done = x->job.input;
+	struct jtext s;
 
-	buf_init(&out, INPUT_MAX);
-	while (rc == 0 && jtext_next_string(&at, &s)) {
-		rc = buf_put(&out, done, (size_t)(s.at - done));
-		if (rc == 0)
-			rc = put_string(x, files, s, &out);
-		done = at;
+	for (const char *at = done; jtext_next_string(&at, &s); done = at) {
+		if (buf_put(&out, done, (size_t)(s.at - done)) != 0)
+			return PO_ENOMEM;
+
+		const int rc = put_string(x, files, s, &out);
+
+		if (rc != 0)
+			return rc;
 	}
-	if (rc == 0)
-		rc = buf_puts(&out, done);
-	if (rc == 0) {
-		mem_free(x->job.input);
-		x->job.input = buf_steal(&out, &x->job.input_len);
-	}
-	buf_done(&out);
-	return rc;
+	if (buf_puts(&out, done) != 0)
+		return PO_ENOMEM;
+	mem_free(x->job.input);
+	x->job.input = buf_steal(&out, &x->job.input_len);
+	return 0;
 }
 
 int

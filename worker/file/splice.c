@@ -15,11 +15,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/codec.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "provider/forward.h"
 #include "transfer/http.h"
 
@@ -91,21 +93,20 @@ int
 splice_stand_in(const struct splice *s, size_t at, char **ret, size_t *len,
     char digest[SHA256_TEXT])
 {
-	struct evp_md_ctx_st	*sum = NULL;
-	char			 chunk[CHUNK];
-	int			 rc = sha256_new(&sum);
+	SCOPED(sha256_free) struct evp_md_ctx_st *sum = NULL;
+	char chunk[CHUNK];
+	int rc = sha256_new(&sum);
 
-	for (size_t done = 0, n; rc == 0 && done < *len; done += n) {
-		n = MIN(*len - done, sizeof(chunk));
-		if (read_spool(s, at + done, chunk, n))
-			sha256_add(sum, chunk, n);
-		else
-			rc = PO_EIO;
-	}
-	if (rc != 0 || (rc = sha256_end(&sum, digest)) != 0) {
-		sha256_free(&sum);
+	if (rc != 0)
 		return rc;
+	for (size_t done = 0, n; done < *len; done += n) {
+		n = MIN(*len - done, sizeof(chunk));
+		if (!read_spool(s, at + done, chunk, n))
+			return PO_EIO;
+		sha256_add(sum, chunk, n);
 	}
+	if ((rc = sha256_end(&sum, digest)) != 0)
+		return rc;
 	/* A file that is no longer than a stand-in needs none. */
 	if (*len > STAND_IN) {
 		*ret = mem_printf("%s%0*zu%0*zu", s->nonce, NUMBER, at, NUMBER,
@@ -121,17 +122,18 @@ static bool
 find_place(const struct splice *s, const char *from, const char *end,
     struct place *p)
 {
-	const char	*raw = memmem(from, (size_t)(end - from), s->nonce,
-			    NONCE);
-	const char	*encoded = memmem(from, (size_t)((raw != NULL ? raw :
-			    end) - from), s->nonce_base64, BASE64_LEN(NONCE));
-	char		 text[STAND_IN + 1] = "";
-	const char	*number = text + NONCE + NUMBER;
-	size_t		 n = 0;
+	const char *raw = memmem(from, (size_t)(end - from), s->nonce, NONCE);
+	const char *encoded = memmem(from, (size_t)(text_or(raw, end) - from),
+	    s->nonce_base64, BASE64_LEN(NONCE));
+	char text[STAND_IN + 1] = "";
+	const char *number = text + NONCE + NUMBER;
+	size_t n = 0;
 
-	*p = encoded != NULL ? (struct place){ .at = encoded,
-	    .len = BASE64_LEN(STAND_IN), .is_base64 = true } :
-	    (struct place){ .at = raw, .len = STAND_IN };
+	if (encoded != NULL)
+		*p = (struct place){ .at = encoded, .len = BASE64_LEN(STAND_IN),
+		    .is_base64 = true };
+	else
+		*p = (struct place){ .at = raw, .len = STAND_IN };
 	if (p->at == NULL || (size_t)(end - p->at) < p->len)
 		return false;
 	if (!p->is_base64)
@@ -148,20 +150,21 @@ find_place(const struct splice *s, const char *from, const char *end,
 int
 splice_take_input(struct splice *s, struct buf *input)
 {
-	struct place	 p;
-	const char	*at;
-	int		 rc = 0;
-
 	mem_free(s->input);
-	if ((at = s->input = buf_steal(input, &s->input_len)) == NULL)
+	if ((s->input = buf_steal(input, &s->input_len)) == NULL)
 		return PO_ENOMEM;
+
+	const char *at = s->input;
+	struct place p;
+
 	/* A formula finds the marker only in a data URL. */
-	for (; rc == 0 && find_place(s, at, s->input + s->input_len, &p);
+	for (; find_place(s, at, s->input + s->input_len, &p);
 	    at = p.at + p.len)
-		rc = buf_printf(input, "%.*s%s[%zu" FORWARD_OMITTED "-]",
-		    (int)(p.at - at), at, p.at[-1] == '"' ? "data:," : "",
+		buf_printf(input, "%.*s%s[%zu" FORWARD_OMITTED "-]",
+		    (int)(p.at - at), at, text_if(p.at[-1] == '"', "data:,"),
 		    p.file_len);
-	return rc != 0 ? rc : buf_puts(input, at);
+	buf_puts(input, at);
+	return buf_status(input);
 }
 
 void
@@ -190,8 +193,9 @@ read_place(const struct splice *s, const struct place *p, size_t at, char *data,
 
 	if (!p->is_base64) {
 		n = MIN(max, p->file_len - at);
-		return read_spool(s, p->file_at + at, data, n) ? (ssize_t)n :
-		    -1;
+		if (!read_spool(s, p->file_at + at, data, n))
+			return -1;
+		return (ssize_t)n;
 	}
 	n = MIN(sizeof(chunk), p->file_len - first);
 	if (!read_spool(s, p->file_at + first, chunk, n))

@@ -14,6 +14,7 @@
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 
 static void	on_downloaded(struct http_call *, void *);
 
@@ -59,17 +60,17 @@ download_end_call(struct poll_task *t)
 static int
 open_scratch(const struct poll_task *t)
 {
-	char	*path = mem_printf("%s/artifacts/%llu.%llu.lines",
-		    t->p->w->state_dir, (unsigned long long)t->job.task,
-		    (unsigned long long)t->job.attempt);
-	int	 fd = -1;
+	SCOPED_TEXT char *path = mem_printf("%s/artifacts/%llu.%llu.lines",
+	    t->p->w->state_dir, (unsigned long long)t->job.task,
+	    (unsigned long long)t->job.attempt);
 
-	if (path != NULL) {
-		(void)unlink(path);
-		fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-		(void)unlink(path);
-	}
-	mem_free(path);
+	if (path == NULL)
+		return -1;
+	(void)unlink(path);
+
+	const int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+	(void)unlink(path);
 	return fd;
 }
 
@@ -147,8 +148,10 @@ trouble_of(const struct unload *u, const struct http_call *c)
 	if (c->code != CURLE_OK || c->status / 100 == 5 || c->status == 408 ||
 	    c->status == 429)
 		return TROUBLE_TRANSIENT;
-	return (c->status == 404 || c->status == 410) && u->redirects == 0 &&
-	    !failure_is_page(c) ? TROUBLE_EXPIRED : TROUBLE_UNREADABLE;
+	if ((c->status == 404 || c->status == 410) && u->redirects == 0 &&
+	    !failure_is_page(c))
+		return TROUBLE_EXPIRED;
+	return TROUBLE_UNREADABLE;
 }
 
 static void

@@ -14,8 +14,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "provider/batch/lines.h"
 #include "transfer/result.h"
@@ -44,19 +47,22 @@ static int
 read_pieces(struct poll_task *t, int64_t at, int64_t len, piece_taker *take,
     void *arg)
 {
-	static char	 piece[PIECE_BYTES];
-	int		 rc = 0;
+	static char piece[PIECE_BYTES];
 
-	while (rc == 0 && len > 0) {
-		const ssize_t	 n = pread(t->unload->fd, piece,
-				    (size_t)MIN(len, PIECE_BYTES), at);
+	while (len > 0) {
+		const ssize_t n = pread(t->unload->fd, piece,
+		    (size_t)MIN(len, PIECE_BYTES), at);
+		int rc = PO_EIO;
 
-		rc = n > 0 ? take(arg, piece, (size_t)n) : PO_EIO;
+		if (n > 0)
+			rc = take(arg, piece, (size_t)n);
+		loop_beat_due(t->p->w);
+		if (rc != 0)
+			return rc;
 		at += n;
 		len -= n;
-		loop_beat_due(t->p->w);
 	}
-	return rc;
+	return 0;
 }
 
 static int
@@ -78,8 +84,15 @@ take_split(void *arg, const char *data, size_t len)
 	struct jtext		 response;
 	const int	 rc = splitter_put(&r->splitter, data, len, &response);
 
-	return rc != 0 || r->body == NULL || response.len == 0 ? rc :
-	    body_put(r->body, response.at, response.len);
+	if (rc != 0 || r->body == NULL || response.len == 0)
+		return rc;
+	return body_put(r->body, response.at, response.len);
+}
+
+static void
+line_reader_done(struct line_reader *r)
+{
+	splitter_done(&r->splitter);
 }
 
 /* PO_EINVAL or PO_ERANGE: it is not JSON.  PO_ENOENT: it is blank. */
@@ -87,36 +100,41 @@ static int
 read_clean(struct poll_task *t, const struct line_place *place,
     struct body *body, struct buf *clean)
 {
-	struct line_reader	 r = { .body = body };
-	struct buf		*raw = &r.splitter.rest;
-	int			 rc;
+	SCOPED(line_reader_done) struct line_reader r = { .body = body };
+	struct buf *raw = &r.splitter.rest;
+	int rc;
 
 	splitter_init(&r.splitter, t->p->w->provider, SHORT_MAX);
-	rc = place->len > SHORT_MAX ?
-	    read_pieces(t, place->at, place->len, take_split, &r) :
-	    read_pieces(t, place->at, place->len, take_into_buf, raw);
+	if (place->len > SHORT_MAX)
+		rc = read_pieces(t, place->at, place->len, take_split, &r);
+	else
+		rc = read_pieces(t, place->at, place->len, take_into_buf, raw);
 	buf_init(clean, 6 * buf_left(raw) + 64);
-	if (rc == 0)
-		rc = strspn(buf_text(raw), " \t\r") == buf_left(raw) ?
-		    PO_ENOENT : jtext_clean(buf_text(raw), buf_left(raw),
-		    clean);
-	splitter_done(&r.splitter);
-	return rc;
+	if (rc != 0)
+		return rc;
+	if (strspn(buf_text(raw), " \t\r") == buf_left(raw))
+		return PO_ENOENT;
+	return jtext_clean(buf_text(raw), buf_left(raw), clean);
 }
 
 static int
 index_line(struct poll_task *t, struct line_place place, size_t *unreadable)
 {
-	struct unload	*u = t->unload;
-	struct buf	 clean;
-	int		 rc = read_clean(t, &place, NULL, &clean);
-	const int	 row = rc != 0 ? -1 : carrier_row_of(t->p->w->provider,
-			    t->job.own_id, jtext_of(&clean));
+	struct unload *u = t->unload;
+	SCOPED_BUF struct buf clean = {};
+	const int rc = read_clean(t, &place, NULL, &clean);
 
-	buf_done(&clean);
 	if (rc == PO_ENOMEM || rc == PO_EIO)
 		return rc;
-	*unreadable += row < 0 && rc != PO_ENOENT;
+	if (rc != 0) {
+		*unreadable += rc != PO_ENOENT;
+		return 0;
+	}
+
+	const int row = carrier_row_of(t->p->w->provider, t->job.own_id,
+	    jtext_of(&clean));
+
+	*unreadable += row < 0;
 	u->strangers += row == 0;
 	if (row <= 0)
 		return 0;
@@ -148,8 +166,10 @@ parts_index(struct poll_task *t, size_t *ret_unreadable)
 		}
 		loop_beat_due(t->p->w);
 	}
+	if (rc != 0)
+		return rc;
 	line.len = end - line.at;
-	return rc != 0 ? rc : index_line(t, line, ret_unreadable);
+	return index_line(t, line, ret_unreadable);
 }
 
 static int
@@ -157,8 +177,9 @@ compare_places(const void *a, const void *b)
 {
 	const struct line_place	*x = a, *y = b;
 
-	return x->row != y->row ? (x->row > y->row) - (x->row < y->row) :
-	    (x->at > y->at) - (x->at < y->at);
+	if (x->row != y->row)
+		return (x->row > y->row) - (x->row < y->row);
+	return (x->at > y->at) - (x->at < y->at);
 }
 
 static struct line_place *
@@ -206,11 +227,13 @@ line_open(struct poll_task *t, const struct line_place *place, struct line *l)
 	if ((rc = read_clean(t, place, &l->body, &l->clean)) != 0)
 		return rc;
 	l->is_long = l->body.len > 0;
-	return line_read(t->p->w->provider, &ctx, jtext_of(&l->clean),
-	    !l->is_long ? NULL : &(struct answer){
-	    .body = buf_text(&l->body.text),
+
+	const struct answer long_response = { .body = buf_text(&l->body.text),
 	    .body_len = buf_left(&l->body.text),
-	    .is_cut = body_is_cut(&l->body) }, &l->verdict);
+	    .is_cut = body_is_cut(&l->body) };
+
+	return line_read(t->p->w->provider, &ctx, jtext_of(&l->clean),
+	    l->is_long ? &long_response : NULL, &l->verdict);
 }
 
 /*
@@ -255,27 +278,29 @@ static int
 put_line_file(struct poll_task *t, const struct line_place *place, size_t nth,
     struct buf *part)
 {
-	const struct roster_row	*row = &t->roster->rows[place->row - 1];
-	struct artifact_file	 file;
-	struct artifact_facts	 facts;
-	char			*mark;
-	int	 rc = artifact_open(&file, t->p->w->state_dir, row->task,
-		    row->attempt, OTHER_FILE + nth, 0);
+	const struct roster_row *row = &t->roster->rows[place->row - 1];
+	struct artifact_file file;
+	struct artifact_facts facts;
+	int rc = artifact_open(&file, t->p->w->state_dir, row->task,
+	    row->attempt, OTHER_FILE + nth, 0);
 
 	if (rc != 0)
 		return rc;
-	if ((rc = read_pieces(t, place->at, place->len, take_into_file,
-	    &file)) != 0) {
+	rc = read_pieces(t, place->at, place->len, take_into_file, &file);
+	if (rc != 0) {
 		artifact_abort(&file);
 		return rc;
 	}
 	if ((rc = artifact_commit(&file, "application/json", &facts)) != 0)
 		return rc;
-	mark = mem_printf("%s%s", ARTIFACT_MARK, facts.path);
-	rc = mark != NULL ? text_put_json(part, mark, strlen(mark)) : PO_ENOMEM;
-	mem_free(mark);
+
+	SCOPED_TEXT char *mark = mem_printf("%s%s", ARTIFACT_MARK, facts.path);
+
 	artifact_facts_done(&facts);
-	return rc;
+	if (mark == NULL)
+		return PO_ENOMEM;
+	jout_string(part, "line", mark);
+	return 0;
 }
 
 static int
@@ -289,14 +314,15 @@ static int
 digest_line(struct poll_task *t, const struct line_place *place,
     char ret[SHA256_TEXT])
 {
-	struct evp_md_ctx_st	*sum = NULL;
-	int			 rc = sha256_new(&sum), ended;
+	SCOPED(sha256_free) struct evp_md_ctx_st *sum = NULL;
+	int rc = sha256_new(&sum);
 
 	if (rc != 0)
 		return rc;
 	rc = read_pieces(t, place->at, place->len, take_into_sum, sum);
-	ended = sha256_end(&sum, ret);
-	return rc != 0 ? rc : ended;
+	if (rc != 0)
+		return rc;
+	return sha256_end(&sum, ret);
 }
 
 /* A line that only repeats the outcome is no second charge. */
@@ -304,42 +330,69 @@ static int
 put_other(struct poll_task *t, const struct line_place *place,
     const struct line_place *best, size_t nth, struct buf *part)
 {
-	struct line	 l;
-	char		 own[SHA256_TEXT], other[SHA256_TEXT];
-	int		 rc = line_open(t, place, &l);
+	SCOPED(line_done) struct line l = {};
+	char own[SHA256_TEXT], other[SHA256_TEXT];
+	int rc = line_open(t, place, &l);
 
-	if (rc == 0 && (rc = digest_line(t, place, own)) == 0 &&
-	    (rc = digest_line(t, best, other)) == 0)
-		rc = buf_printf(part, "%s{\"cost\":%s,\"line\":", nth > 0 ?
-		    "," : "", strcmp(own, other) == 0 ||
-		    l.verdict.cost[0] == '\0' ? "0" : l.verdict.cost);
-	if (rc == 0)
-		rc = place->len > BODY_MEMORY ||
-		    buf_left(part) > 4 * (size_t)PART_BYTES ?
-		    put_line_file(t, place, nth, part) :
-		    buf_puts(part, buf_text(&l.clean));
-	line_done(&l);
-	return rc != 0 ? rc : buf_putc(part, '}');
+	if (rc != 0)
+		return rc;
+	if ((rc = digest_line(t, place, own)) != 0)
+		return rc;
+	if ((rc = digest_line(t, best, other)) != 0)
+		return rc;
+	jout_object(part, NULL);
+	if (strcmp(own, other) == 0)
+		jout_int(part, "cost", 0);
+	else
+		jout_raw(part, "cost", text_filled_or(l.verdict.cost, "0"));
+	if (place->len <= BODY_MEMORY &&
+	    buf_left(part) <= 4 * (size_t)PART_BYTES)
+		jout_raw(part, "line", buf_text(&l.clean));
+	else if ((rc = put_line_file(t, place, nth, part)) != 0)
+		return rc;
+	jout_end_object(part);
+	return buf_status(part);
 }
 
 static int
 choose_line(struct poll_task *t, const struct line_place *places, size_t count,
     size_t *ret)
 {
-	enum line_class	 best = LINE_UNRUN;
-	struct line	 l;
-	int		 rc = 0;
+	enum line_class best = LINE_UNRUN;
 
 	*ret = 0;
-	for (size_t i = 0; rc == 0 && count > 1 && i < count; i++) {
-		if ((rc = line_open(t, &places[i], &l)) == 0 &&
-		    l.verdict.class > best) {
+	for (size_t i = 0; count > 1 && i < count; i++) {
+		SCOPED(line_done) struct line l = {};
+		const int rc = line_open(t, &places[i], &l);
+
+		if (rc != 0)
+			return rc;
+		if (l.verdict.class > best) {
 			best = l.verdict.class;
 			*ret = i;
 		}
-		line_done(&l);
 	}
-	return rc;
+	return 0;
+}
+
+/* Attaches the lines of a row other than its best one. */
+static int
+put_others(struct poll_task *t, const struct line_place *places, size_t count,
+    size_t best, struct buf *part)
+{
+	jout_array(part, "others");
+	for (size_t i = 0, nth = 0; i < count; i++) {
+		if (i == best)
+			continue;
+
+		const int rc = put_other(t, &places[i], &places[best], nth++,
+		    part);
+
+		if (rc != 0)
+			return rc;
+	}
+	jout_end_array(part);
+	return 0;
 }
 
 /* While a file is missing, it may yet hold a better line than a free one. */
@@ -347,63 +400,76 @@ static int
 put_row(struct poll_task *t, const struct line_place *places, size_t count,
     struct buf *part)
 {
-	struct unload		*u = t->unload;
-	struct roster_row	*row = &t->roster->rows[places->row - 1];
-	struct line		 l;
-	size_t			 best, nth = 0;
-	int			 rc = choose_line(t, places, count, &best);
-	bool			 is_due, is_clear;
+	struct unload *u = t->unload;
+	struct roster_row *row = &t->roster->rows[places->row - 1];
+	struct line l;
+	size_t best;
+	int rc = choose_line(t, places, count, &best);
 
 	if (rc != 0)
 		return rc;
 	if ((rc = line_open(t, &places[best], &l)) == 0 && l.is_long)
 		rc = move_to_files(t, row, &l);
-	is_due = rc == 0 && (u->is_final || l.verdict.class > LINE_UNCLEAR);
-	is_clear = l.verdict.class != LINE_UNCLEAR;
-	if (is_due && (rc = line_put(places->row, &l.verdict, part)) == 0)
-		rc = buf_printf(part, ",\"task\":%llu,\"attempt\":%u",
-		    (unsigned long long)row->task, row->attempt);
+
+	const bool is_clear = l.verdict.class != LINE_UNCLEAR;
+	const bool is_due = rc == 0 &&
+	    (u->is_final || l.verdict.class > LINE_UNCLEAR);
+
+	if (is_due)
+		line_put(places->row, &l.verdict, part);
 	if (!is_clear && l.verdict.detail != NULL && u->unclear[0] == '\0')
 		(void)strlcpy(u->unclear, l.verdict.detail, sizeof(u->unclear));
-	line_done(&l);
+	line_done(&l);		/* before the other lines take their memory */
 	if (!is_due)
 		return rc;
-	if (rc == 0 && is_clear && count > 1) {
-		rc = buf_puts(part, ",\"others\":[");
-		for (size_t i = 0; rc == 0 && i < count; i++)
-			if (i != best)
-				rc = put_other(t, &places[i], &places[best],
-				    nth++, part);
-		if (rc == 0)
-			rc = buf_putc(part, ']');
-	}
-	if (rc == 0 && (rc = buf_putc(part, '}')) == 0 && is_clear)
+	jout_int(part, "task", (int64_t)row->task);
+	jout_int(part, "attempt", row->attempt);
+	if (is_clear && count > 1 &&
+	    (rc = put_others(t, places, count, best, part)) != 0)
+		return rc;
+	jout_end_object(part);
+	if (buf_status(part) != 0)
+		return PO_ENOMEM;
+	if (is_clear)
 		row->task = 0;
-	return rc;
+	return 0;
 }
 
 int
 parts_fill(struct poll_task *t, struct buf *part)
 {
-	struct unload		*u = t->unload;
-	size_t			 count, end, empty;
-	const struct line_place	*places = places_of(u, &count);
-	int64_t			 bytes = 0;
-	int			 rc = buf_puts(part, "{\"lines\":[");
+	struct unload *u = t->unload;
+	size_t count;
+	const struct line_place *places = places_of(u, &count);
+	int64_t bytes = 0;
 
-	empty = buf_left(part);
-	for (; rc == 0 && u->next_place < count && (buf_left(part) == empty ||
-	    (buf_left(part) < PART_BYTES && bytes < PART_READS));
-	    u->next_place = end) {
-		const struct line_place	*first = &places[u->next_place];
+	jout_object(part, NULL);
+	jout_array(part, "lines");
+	if (buf_status(part) != 0)
+		return PO_ENOMEM;
 
-		for (end = u->next_place; end < count &&
-		    places[end].row == first->row; end++)
-			bytes += places[end].len;
-		if (first->row <= t->roster->count &&
-		    t->roster->rows[first->row - 1].task != 0)
-			rc = put_row(t, first, end - u->next_place, part);
+	const size_t empty = buf_left(part);
+
+	while (u->next_place < count && (buf_left(part) == empty ||
+	    (buf_left(part) < PART_BYTES && bytes < PART_READS))) {
+		const struct line_place *first = &places[u->next_place];
+		size_t n = 0;
+
+		while (u->next_place + n < count && first[n].row == first->row)
+			bytes += first[n++].len;
+		u->next_place += n;
+		if (first->row > t->roster->count ||
+		    t->roster->rows[first->row - 1].task == 0)
+			continue;
+
+		const int rc = put_row(t, first, n, part);
+
+		if (rc != 0)
+			return rc;
 	}
-	return rc != 0 ? rc : buf_left(part) == empty ? PO_ENOENT :
-	    buf_puts(part, "]}");
+	if (buf_left(part) == empty)
+		return PO_ENOENT;
+	jout_end_array(part);
+	jout_end_object(part);
+	return buf_status(part);
 }

@@ -12,10 +12,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/fdutil.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/process/inject.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "provider/json.h"
 
@@ -52,37 +55,40 @@ unload_free(struct poll_task *t)
 static int
 read_roster(struct poll_task *t)
 {
-	struct jtext_iter	 it;
-	struct jtext		 rows, row;
-	struct buf		 clean;
-	size_t			 count = 0;
-	int			 rc;
-
 	if (t->roster != NULL)
 		return 0;
-	buf_init(&clean, 6 * t->job.input_len + 64);
-	rc = t->job.input == NULL ? 0 :
-	    jtext_clean(t->job.input, t->job.input_len, &clean);
-	rows = jtext_child(jtext_of(&clean), "rows");
+
+	SCOPED_BUF struct buf clean = { .max = 6 * t->job.input_len + 64 };
+
+	if (t->job.input != NULL) {
+		const int rc = jtext_clean(t->job.input, t->job.input_len,
+		    &clean);
+
+		if (rc != 0)
+			return rc;
+	}
+
+	const struct jtext rows = jtext_child(jtext_of(&clean), "rows");
+	struct jtext_iter it;
+	struct jtext row;
+	size_t count = 0;
+
 	for (jtext_iter_init(&it, rows); jtext_iter_next(&it, NULL, &row);)
 		count++;
-	if (rc == 0 && (t->roster = mem_alloc(sizeof(*t->roster) +
-	    count * sizeof(*t->roster->rows))) == NULL)
-		rc = PO_ENOMEM;
-	for (jtext_iter_init(&it, rows); rc == 0 &&
-	    jtext_iter_next(&it, NULL, &row);)
+	t->roster = mem_alloc(sizeof(*t->roster) +
+	    count * sizeof(*t->roster->rows));
+	if (t->roster == NULL)
+		return PO_ENOMEM;
+	for (jtext_iter_init(&it, rows); jtext_iter_next(&it, NULL, &row);)
 		t->roster->rows[t->roster->count++] = (struct roster_row){
 		    (uint64_t)MAX(0, json_count(jtext_child(row, "task"))),
 		    (uint32_t)json_count(jtext_child(row, "attempt")) };
-	if (rc == 0) {
-		t->roster->is_ours = jtext_is_empty(jtext_child(
-		    jtext_of(&clean), "adopted"));
-		mem_free(t->job.input);
-		t->job.input = NULL;
-		t->job.input_len = 0;
-	}
-	buf_done(&clean);
-	return rc;
+	t->roster->is_ours =
+	    jtext_is_empty(jtext_child(jtext_of(&clean), "adopted"));
+	mem_free(t->job.input);
+	t->job.input = NULL;
+	t->job.input_len = 0;
+	return 0;
 }
 
 static size_t
@@ -120,10 +126,11 @@ unload_note_trouble(struct poll_task *t, enum trouble trouble,
 static void
 try_later(struct poll_task *t, const char *why)
 {
-	const unsigned int	 tries = t->roster != NULL ?
-				    t->roster->tries++ : 0;
-	char			 copy[FAILURE_MAX];
+	unsigned int tries = 0;
+	char copy[FAILURE_MAX];
 
+	if (t->roster != NULL)
+		tries = t->roster->tries++;
 	(void)strlcpy(copy, why, sizeof(copy));
 	end_try(t);
 	report_failure(t->p->w, &t->job, "download", NULL, copy);
@@ -159,30 +166,30 @@ unload_disown(struct poll_task *t)
 }
 
 /* See payonce.end_carrier(). */
-static int
+static void
 put_ending(const struct poll_task *t, struct buf *out)
 {
-	const struct unload	*u = t->unload;
-	const char		*comma = "";
-	char			 why[2 * FAILURE_MAX];
-	int	 rc = buf_puts(out, "{\"output\":{\"missing\":[");
+	const struct unload *u = t->unload;
+	const size_t lines = buf_left(&u->places) / sizeof(struct line_place);
+	char why[2 * FAILURE_MAX] = "";
 
-	for (size_t i = 0; rc == 0 && i < t->roster->count; i++) {
-		if (t->roster->rows[i].task == 0)
-			continue;
-		rc = buf_printf(out, "%s%zu", comma, i + 1);
-		comma = ",";
-	}
-	(void)snprintf(why, sizeof(why), "%s%s%.400s", u->state.word,
-	    u->state.message != NULL || u->unclear[0] != '\0' ? ": " : "",
-	    u->state.message != NULL ? u->state.message : u->unclear);
-	text_clean(why, strlen(why));
-	if (rc == 0 && (rc = buf_printf(out, "],\"is_counted\":%s,\"why\":",
-	    u->state.finished >= 0 && u->unclear[0] == '\0' &&
-	    (size_t)u->state.finished <= buf_left(&u->places) /
-	    sizeof(struct line_place) ? "true" : "false")) == 0)
-		rc = text_put_json(out, why, *comma != '\0' ? strlen(why) : 0);
-	return rc != 0 ? rc : buf_puts(out, "},\"artifacts\":[]}");
+	if (count_open(t->roster) > 0)
+		(void)snprintf(why, sizeof(why), "%s%s%.400s", u->state.word,
+		    text_if(u->state.message != NULL || u->unclear[0] != '\0',
+		    ": "), text_or(u->state.message, u->unclear));
+	jout_object(out, NULL);
+	jout_object(out, "output");
+	jout_array(out, "missing");
+	for (size_t i = 0; i < t->roster->count; i++)
+		if (t->roster->rows[i].task != 0)
+			jout_int(out, NULL, (int64_t)i + 1);
+	jout_end_array(out);
+	jout_bool(out, "is_counted", u->state.finished >= 0 &&
+	    u->unclear[0] == '\0' && (size_t)u->state.finished <= lines);
+	jout_string(out, "why", why);
+	jout_end_object(out);
+	jout_raw(out, "artifacts", "[]");
+	jout_end_object(out);
 }
 
 static void	remove_upload(struct poll_task *);
@@ -203,23 +210,22 @@ on_removed(struct http_call *c, void *arg)
 static void
 remove_upload(struct poll_task *t)
 {
-	const struct task_context	 ctx = unload_context(t);
-	struct request			 request = { .url = NULL };
-	struct buf			 ending;
-	int				 rc;
+	const struct task_context ctx = unload_context(t);
+	struct request request = {};
+	SCOPED_BUF struct buf ending = { .max = LIM_JSON };
 
 	if (t->roster->is_ours && t->unload->removals++ < REMOVE_TRIES &&
 	    carrier_build_remove(t->p->w->provider, &ctx, &request) == 0 &&
 	    download_start_call(t, HTTP_READ, &request, on_removed) == 0)
 		return;
-	buf_init(&ending, LIM_JSON);
-	if ((rc = put_ending(t, &ending)) == 0) {
-		poll_set_state(t, POLL_STATE_REPORTED);
-		report_done(t->p->w, &t->job, buf_text(&ending),
-		    buf_left(&ending), "0", NULL);
-	} else
-		try_later(t, po_strerrno(rc));
-	buf_done(&ending);
+	put_ending(t, &ending);
+	if (buf_status(&ending) != 0) {
+		try_later(t, po_strerrno(PO_ENOMEM));
+		return;
+	}
+	poll_set_state(t, POLL_STATE_REPORTED);
+	report_done(t->p->w, &t->job, buf_text(&ending), buf_left(&ending), "0",
+	    NULL);
 }
 
 static void
@@ -253,28 +259,27 @@ send_part(struct poll_task *t, const char *part)
 void
 unload_next(struct poll_task *t)
 {
-	const size_t	 size = t->roster->count * sizeof(*t->roster->rows);
-	void		*before = mem_alloc(size + 1);
-	struct buf	 part;
-	int		 rc = PO_ENOMEM;
+	const size_t size = t->roster->count * sizeof(*t->roster->rows);
+	SCOPED_TEXT char *before = mem_alloc(size + 1);
+	SCOPED_BUF struct buf part = { .max = LIM_JSON };
 
-	buf_init(&part, LIM_JSON);
-	if (before != NULL) {
-		memcpy(before, t->roster->rows, size);
-		rc = parts_fill(t, &part);
+	if (before == NULL) {
+		try_later(t, po_strerrno(PO_ENOMEM));
+		return;
 	}
+	memcpy(before, t->roster->rows, size);
+
+	const int rc = parts_fill(t, &part);
+
 	if (rc == 0) {
 		send_part(t, buf_text(&part));
 	} else if (rc == PO_ENOENT) {
 		finish(t);
 	} else {
 		/* The rows of a part that is not sent are still open. */
-		if (before != NULL)
-			memcpy(t->roster->rows, before, size);
+		memcpy(t->roster->rows, before, size);
 		try_later(t, po_strerrno(rc));
 	}
-	mem_free(before);
-	buf_done(&part);
 }
 
 /* As with other downloads, a missing file is asked for again for a lease. */

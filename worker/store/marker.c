@@ -33,12 +33,13 @@ on_written(struct http_call *c, void *arg)
 static int
 write_marker(struct marker_check *m, const char *header)
 {
-	struct request	r;
-	int		rc;
+	struct request r;
+	const int rc = store_prepare(m->access, "PUT", STORE_MARKER,
+	    m->installation, header, &r);
 
-	rc = store_prepare(m->access, "PUT", STORE_MARKER, m->installation,
-	    header, &r);
-	return rc == 0 ? start(m, &r, on_written) : rc;
+	if (rc != 0)
+		return rc;
+	return start(m, &r, on_written);
 }
 
 static void
@@ -68,10 +69,12 @@ on_read(struct http_call *c, void *arg)
 int
 marker_check(struct marker_check *m)
 {
-	struct request	r;
-	int		rc;
+	struct request r;
+	const int rc = store_prepare(m->access, "GET", STORE_MARKER, NULL, NULL,
+	    &r);
 
 	m->other[0] = '\0';
-	rc = store_prepare(m->access, "GET", STORE_MARKER, NULL, NULL, &r);
-	return rc == 0 ? start(m, &r, on_read) : rc;
+	if (rc != 0)
+		return rc;
+	return start(m, &r, on_read);
 }

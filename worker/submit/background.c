@@ -10,26 +10,23 @@
 
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "transfer/outcome.h"
 
 static bool
 is_background(const struct submit *s)
 {
-	static const char	 member[] = "\"background\"";
-	const struct request	*r = &s->call.request;
-	struct buf		 clean;
-	bool			 is_asked;
+	static const char member[] = "\"background\"";
+	const struct request *r = &s->call.request;
+	SCOPED_BUF struct buf clean = { .max = 6 * r->body_len + 64 };
 
 	if (s->job.mode != ASSIGN_SUBMIT || r->body == NULL ||
 	    !provider_is_awaited(s->w->provider, "{}", 2) ||
 	    memmem(r->body, r->body_len, member, sizeof(member) - 1) == NULL)
 		return false;
-	buf_init(&clean, 6 * r->body_len + 64);
-	is_asked = jtext_clean(r->body, r->body_len, &clean) == 0 &&
+	return jtext_clean(r->body, r->body_len, &clean) == 0 &&
 	    !provider_is_awaited(s->w->provider, buf_text(&clean),
 	    buf_left(&clean));
-	buf_done(&clean);
-	return is_asked;
 }
 
 void
@@ -57,15 +54,12 @@ background_begin(struct submit *s, const struct answer *first_event)
 static bool
 has_failed(const struct submit *s, const struct answer *events)
 {
-	struct poll_verdict	 v = { 0 };
-	struct task_context	 ctx;
-	bool			 is_failed;
+	SCOPED(poll_verdict_done) struct poll_verdict v = {};
+	struct task_context ctx;
 
 	job_context(&s->job, s->w, &ctx);
-	is_failed = provider_read_poll(s->w->provider, &ctx, events, &v) == 0 &&
+	return provider_read_poll(s->w->provider, &ctx, events, &v) == 0 &&
 	    v.class == POLL_FAILED;
-	poll_verdict_done(&v);
-	return is_failed;
 }
 
 void

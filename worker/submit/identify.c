@@ -26,11 +26,12 @@ static void	on_results(struct http_call *, void *);
 static int
 on_data(void *arg, const void *data, size_t len)
 {
-	struct submit	*s = arg;
-	const char	*end = memchr(data, '\n', len);
+	struct submit *s = arg;
+	const char *end = memchr(data, '\n', len);
 
-	return buf_put(&s->first_line, data, end != NULL ?
-	    (size_t)(end - (const char *)data) : len) != 0 || end != NULL;
+	if (end != NULL)
+		len = (size_t)(end - (const char *)data);
+	return buf_put(&s->first_line, data, len) != 0 || end != NULL;
 }
 
 static void
@@ -50,9 +51,12 @@ follow_redirect(struct submit *s, struct http_call *c)
 	struct request		 request = { .url = NULL };
 
 	job_context(&s->job, s->w, &ctx);
-	if (c->code != CURLE_OK || c->status / 100 != 3 || location == NULL ||
-	    s->redirects++ == CARRIER_REDIRECTS || carrier_build_redirect(
-	    s->w->provider, &ctx, c->request.url, location, &request) != 0)
+	if (c->code != CURLE_OK || c->status / 100 != 3 || location == NULL)
+		return false;
+	if (s->redirects++ == CARRIER_REDIRECTS)
+		return false;
+	if (carrier_build_redirect(s->w->provider, &ctx, c->request.url,
+	    location, &request) != 0)
 		return false;
 	http_call_done(c);
 	prepare_call(s);
@@ -90,14 +94,36 @@ on_results(struct http_call *c, void *arg)
 	try_next(s);
 }
 
+/* What the look-up has found, once no candidate is left. */
+static const char *
+finding_of(const struct submit *s)
+{
+	if (s->has_open || s->has_unclear)
+		return "pending_match";
+	if (s->pages.pages > 0)
+		return "absent";
+	return NULL;
+}
+
+/* "not_found" while our vendor batch may still appear. */
+static const char *
+reason_of_miss(const struct submit *s)
+{
+	const struct provider *p = s->w->provider;
+	const int64_t age_s = time(NULL) - s->job.marked_us / 1000000;
+	int64_t patience_s = provider_find_retry_s(p);
+
+	if (s->has_open)
+		patience_s = carrier_limits(p)->wait_ms / 1000 + LATE_S;
+	return age_s < patience_s ? "not_found" : "lookup_missed";
+}
+
 static void
 try_next(struct submit *s)
 {
-	const struct provider	*p = s->w->provider;
-	const int64_t		 age_s = time(NULL) -
-				    s->job.marked_us / 1000000;
-	struct task_context	 ctx;
-	struct request		 request = { .url = NULL };
+	const struct provider *p = s->w->provider;
+	struct task_context ctx;
+	struct request request = {};
 
 	buf_done(&s->first_line);
 	buf_init(&s->first_line, LINE_BYTES);
@@ -108,15 +134,11 @@ try_next(struct submit *s)
 	if (buf_left(&s->candidates) == 0 && s->tries == 0)
 		report_success(s->w, &s->job, "look-up");
 	if (buf_left(&s->candidates) == 0)
-		s->job.finding = s->has_open || s->has_unclear ?
-		    "pending_match" : s->pages.pages > 0 ? "absent" : NULL;
+		s->job.finding = finding_of(s);
 	if (s->verdict.request_id != NULL)
 		report_submitted(s->w, &s->job, &s->verdict);
 	else if (buf_left(&s->candidates) == 0)
-		report_unknown(s->w, &s->job, age_s < (s->has_open ?
-		    carrier_limits(p)->wait_ms / 1000 + LATE_S :
-		    provider_find_retry_s(p)) ? "not_found" : "lookup_missed",
-		    NULL, false);
+		report_unknown(s->w, &s->job, reason_of_miss(s), NULL, false);
 	else if (carrier_build_results(p, &ctx, 0, &request) == 0 &&
 	    http_start(s->http, HTTP_DOWNLOAD, &request, &s->call) == 0)
 		return;

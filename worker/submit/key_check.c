@@ -8,6 +8,7 @@
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "proto/check.h"
 #include "provider/url_check.h"
 
@@ -57,9 +58,10 @@ check_url(struct submit *s)
 
 	if (rc == 0)
 		start(s, &request, on_url_checked);
+	else if (rc == PO_ENOENT)
+		loop_leave(s->w, key_result);
 	else
-		loop_leave(s->w, rc == PO_ENOENT ? key_result :
-		    EXIT_CODE_FATAL);
+		loop_leave(s->w, EXIT_CODE_FATAL);
 }
 
 static void
@@ -81,9 +83,9 @@ on_key_checked(struct http_call *c, void *arg)
 void
 submit_check(struct submit *s)
 {
-	struct request		 request = { 0 };
-	struct task_context	 ctx;
-	char			*error = NULL;
+	struct request request = {};
+	struct task_context ctx;
+	SCOPED_TEXT char *error = NULL;
 
 	submit_set_state(s, SUBMIT_STATE_CHECKING);
 	job_context(&s->job, s->w, &ctx);
@@ -94,5 +96,4 @@ submit_check(struct submit *s)
 		start(s, &request, on_key_checked);
 	else
 		loop_leave(s->w, EXIT_CODE_FATAL);
-	mem_free(error);
 }

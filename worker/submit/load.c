@@ -11,8 +11,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "provider/batch/carrier.h"
 #include "provider/batch/lines.h"
@@ -26,24 +29,22 @@
 #define TRIES_ALONE	100	/* of one row; they end before a file expires */
 #define TRIES_UNREADY	6	/* creates that do not find the upload */
 
+/* Leaves *ret unchanged unless the value is a string. */
 static int
 copy_text(struct jtext value, char **ret, size_t *ret_len)
 {
-	const int	 rc = jtext_type(value) == JTEXT_STRING ?
-			    jtext_dup_text(value, ret) : 0;
-
-	*ret_len = *ret != NULL ? strlen(*ret) : 0;
-	return rc;
+	if (jtext_type(value) == JTEXT_STRING &&
+	    jtext_dup_text(value, ret) != 0)
+		return PO_ENOMEM;
+	*ret_len = strlen(text_or_empty(*ret));
+	return 0;
 }
 
 /* Adds an element to the "bounds" of payonce.mark_carrier(). */
 static int
 put_bound(struct submit *s, size_t n, const struct bound *b)
 {
-	struct buf	*out = &s->load.mark;
-	int		 rc = buf_printf(out, "%s{\"has_caveat\":%s", n > 1 ?
-			    "," : "{\"bounds\":[", b->caveat != NULL ? "true" :
-			    "false");
+	struct buf *out = &s->load.mark;
 
 	/* The rows share one caveat, and a refusal is to name the fee. */
 	if (b->caveat != NULL && !s->bound.lacks_fee) {
@@ -51,49 +52,62 @@ put_bound(struct submit *s, size_t n, const struct bound *b)
 		s->bound.caveat_code = b->caveat_code;
 	}
 	s->bound.lacks_fee |= b->lacks_fee;
-	if (rc == 0 && b->lacks_fee)
-		rc = buf_puts(out, ",\"lacks_fee\":true");
-	if (rc == 0 && b->amount[0] != '\0') {
-		memcpy(s->bound.tariff, b->tariff, sizeof(b->tariff));
-		rc = buf_printf(out, ",\"bound\":%s,\"most\":%s", b->amount,
-		    b->most[0] != '\0' ? b->most : "null");
-		if (rc == 0 && b->currency != NULL &&
-		    (rc = buf_puts(out, ",\"bound_in\":")) == 0)
-			rc = text_put_json(out, b->currency,
-			    strlen(b->currency));
+	if (n == 1) {
+		jout_object(out, NULL);
+		jout_array(out, "bounds");
 	}
-	return rc != 0 ? rc : buf_putc(out, '}');
+	jout_object(out, NULL);
+	jout_bool(out, "has_caveat", b->caveat != NULL);
+	if (b->lacks_fee)
+		jout_bool(out, "lacks_fee", true);
+	if (b->amount[0] != '\0') {
+		memcpy(s->bound.tariff, b->tariff, sizeof(b->tariff));
+		jout_raw(out, "bound", b->amount);
+		jout_raw(out, "most", text_filled_or(b->most, "null"));
+		jout_optional(out, "bound_in", b->currency);
+	}
+	jout_end_object(out);
+	return buf_status(out);
+}
+
+static void
+free_row_texts(struct job *j)
+{
+	mem_free(j->input);
+	mem_free(j->parents);
 }
 
 static int
 put_row(struct submit *s, struct jtext row, size_t n, struct buf *out,
     char **ret_error)
 {
-	struct job		 j = { .task = s->job.task,
-				    .model = s->job.model };
-	struct task_context	 ctx;
-	struct bound		 bound = { .currency = NULL };
-	char			 own[LIM_ID];
-	int			 rc;
+	SCOPED(free_row_texts) struct job j = { .task = s->job.task,
+	    .model = s->job.model };
+
+	if (copy_text(jtext_child(row, "input"), &j.input, &j.input_len) != 0)
+		return PO_ENOMEM;
+	if (copy_text(jtext_child(row, "parents"), &j.parents,
+	    &j.parents_len) != 0)
+		return PO_ENOMEM;
+
+	int rc = input_fill(s->w, &j, ret_error);
+
+	if (rc != 0)
+		return rc;
+
+	struct task_context ctx;
+	struct bound bound = {};
+	char own[LIM_ID];
 
 	(void)snprintf(own, sizeof(own), "%s-%zu", s->job.own_id, n);
-	if ((rc = copy_text(jtext_child(row, "input"), &j.input,
-	    &j.input_len)) == 0 && (rc = copy_text(jtext_child(row, "parents"),
-	    &j.parents, &j.parents_len)) == 0)
-		rc = input_fill(s->w, &j, ret_error);
-	if (rc == 0) {
-		job_context(&j, s->w, &ctx);
-		ctx.own_id = own;
-		ctx.task = json_count(jtext_child(row, "task"));
-		ctx.created_us = s->job.created_us;
-		rc = carrier_put_row(s->w->provider, &ctx, out, &bound,
-		    ret_error);
-	}
-	if (rc == 0)
-		rc = put_bound(s, n, &bound);
-	mem_free(j.input);
-	mem_free(j.parents);
-	return rc;
+	job_context(&j, s->w, &ctx);
+	ctx.own_id = own;
+	ctx.task = json_count(jtext_child(row, "task"));
+	ctx.created_us = s->job.created_us;
+	rc = carrier_put_row(s->w->provider, &ctx, out, &bound, ret_error);
+	if (rc != 0)
+		return rc;
+	return put_bound(s, n, &bound);
 }
 
 /* Rows that can never be sent are listed in refused. */
@@ -101,34 +115,39 @@ static int
 put_rows(struct submit *s, char between, struct buf *out, struct buf *refused,
     char **ret_file)
 {
-	struct jtext_iter	 it;
-	struct jtext		 row;
-	struct buf		 clean;
-	size_t			 n = 0, len;
-	int			 rc;
+	SCOPED_BUF struct buf clean = { .max = 6 * s->job.input_len + 64 };
+	struct jtext_iter it;
+	struct jtext row;
+	size_t len;
+	int rc = 0;
 
-	buf_init(&clean, 6 * s->job.input_len + 64);
-	rc = s->job.input == NULL ? 0 :
-	    jtext_clean(s->job.input, s->job.input_len, &clean);
-	s->load.refusals = json_count(jtext_child(jtext_of(&clean),
-	    "refusals"));
-	if (rc == 0)
-		rc = copy_text(jtext_child(jtext_of(&clean), "file"), ret_file,
-		    &len);
-	jtext_iter_init(&it, jtext_child(jtext_of(&clean), "rows"));
-	while (rc == 0 && jtext_iter_next(&it, NULL, &row)) {
-		char	*error = NULL;
+	if (s->job.input != NULL)
+		rc = jtext_clean(s->job.input, s->job.input_len, &clean);
+	if (rc != 0)
+		return rc;
 
-		if ((rc = put_row(s, row, ++n, out, &error)) == PO_EINVAL)
-			rc = line_put_refusal(n, "bad_input", error, refused);
-		else if (rc == 0)
+	const struct jtext input = jtext_of(&clean);
+
+	s->load.refusals = json_count(jtext_child(input, "refusals"));
+	if (copy_text(jtext_child(input, "file"), ret_file, &len) != 0)
+		return PO_ENOMEM;
+	jtext_iter_init(&it, jtext_child(input, "rows"));
+	while (jtext_iter_next(&it, NULL, &row)) {
+		SCOPED_TEXT char *error = NULL;
+		const size_t n = ++s->load.rows;
+
+		rc = put_row(s, row, n, out, &error);
+		if (rc == PO_EINVAL) {
+			line_put_refusal(n, "bad_input", error, refused);
+			rc = buf_status(refused);
+		} else if (rc == 0) {
 			rc = buf_putc(out, between);
-		mem_free(error);
+		}
 		loop_beat_due(s->w);
+		if (rc != 0)
+			return rc;
 	}
-	buf_done(&clean);
-	s->load.rows = n;
-	return rc == 0 && n == 0 ? PO_ENOENT : rc;
+	return s->load.rows == 0 ? PO_ENOENT : 0;
 }
 
 /* Takes text over; false after reporting that it is NULL. */
@@ -149,23 +168,24 @@ set_input(struct submit *s, char *text)
 static bool
 set_file(struct submit *s, const char *file)
 {
-	struct buf	 input;
-	bool		 is_set;
+	SCOPED_BUF struct buf input = { .max = LIM_SMALL };
 
-	buf_init(&input, LIM_SMALL);
-	is_set = set_input(s, buf_puts(&input, "{\"file\":") == 0 &&
-	    text_put_json(&input, file, strlen(file)) == 0 &&
-	    buf_putc(&input, '}') == 0 ? buf_steal(&input, NULL) : NULL);
-	buf_done(&input);
-	return is_set;
+	jout_object(&input, NULL);
+	jout_string(&input, "file", file);
+	jout_end_object(&input);
+	if (buf_status(&input) != 0)
+		return set_input(s, NULL);
+	return set_input(s, buf_steal(&input, NULL));
 }
 
 /* The mark takes each row's bound to the database, and the upload's name. */
 static void
 create(struct submit *s, bool has_file)
 {
-	if (buf_printf(&s->load.mark, "],\"upload\":%s}", has_file ?
-	    s->job.input : "null") != 0) {
+	jout_end_array(&s->load.mark);
+	jout_raw(&s->load.mark, "upload", has_file ? s->job.input : "null");
+	jout_end_object(&s->load.mark);
+	if (buf_status(&s->load.mark) != 0) {
 		submit_unbuilt(s, PO_ENOMEM, NULL);
 		return;
 	}
@@ -227,10 +247,16 @@ upload(struct submit *s, struct buf *file)
 	u->name = mem_printf("payonce-%s.jsonl", s->job.own_id);
 	u->type = mem_strdup("application/jsonl");
 	u->data = buf_steal(file, &u->len);
-	if (set_input(s, u->name != NULL && u->type != NULL && u->data != NULL ?
-	    mem_printf("{\"bytes\":%zu}", u->len) : NULL))
-		submit_ask_free(s, provider_build_upload, carrier_uploads_later(
-		    s->w->provider) ? on_upload_begun : on_uploaded);
+	if (u->name == NULL || u->type == NULL || u->data == NULL) {
+		submit_unbuilt(s, PO_ENOMEM, NULL);
+		return;
+	}
+	if (!set_input(s, mem_printf("{\"bytes\":%zu}", u->len)))
+		return;
+	if (carrier_uploads_later(s->w->provider))
+		submit_ask_free(s, provider_build_upload, on_upload_begun);
+	else
+		submit_ask_free(s, provider_build_upload, on_uploaded);
 }
 
 static void
@@ -287,10 +313,11 @@ names_account(const char *message)
 void
 submit_judge_create(struct submit *s, struct outcome *o)
 {
-	const int	 status = s->call.status;
-	const int64_t	 tries = status != 429 ? TRIES_UNREADY :
-			    s->load.rows > 1 ? TRIES_FULL : TRIES_ALONE;
+	const int status = s->call.status;
+	int64_t tries = TRIES_UNREADY;
 
+	if (status == 429)
+		tries = s->load.rows > 1 ? TRIES_FULL : TRIES_ALONE;
 	if (o->class != OUTCOME_THROTTLED)
 		return;
 	if (status == 429 && names_account(s->verdict.error)) {
@@ -312,37 +339,40 @@ static void
 give_up(struct submit *s, const char *reason, const char *detail,
     const struct buf *refused)
 {
-	char	*result = refused == NULL ? NULL :
-		    mem_printf("{\"lines\":[%s]}", buf_text(refused));
+	SCOPED_TEXT char *result = NULL;
 
-	if (refused != NULL && result == NULL) {
-		submit_unbuilt(s, PO_ENOMEM, NULL);
-		return;
+	if (refused != NULL) {
+		if (buf_status(refused) == 0)
+			result = mem_printf("{\"lines\":[%s]}",
+			    buf_text(refused));
+		if (result == NULL) {
+			submit_unbuilt(s, PO_ENOMEM, NULL);
+			return;
+		}
 	}
 	submit_discard(s);
 	report_refused(s->w, &s->job, VERDICT_REJECTED, reason, detail, result,
 	    -1);
 	submit_reported(s);
-	mem_free(result);
 }
 
 void
 submit_load(struct submit *s)
 {
-	const bool	 has_file = provider_has_upload(s->w->provider);
-	struct buf	 lines, refused;
-	char		*file = NULL;
-	int		 rc;
+	const bool has_file = provider_has_upload(s->w->provider);
+	SCOPED_BUF struct buf lines = { .max = FILE_MAX };
+	SCOPED_BUF struct buf refused = { .max = LIM_JSON - LIM_SMALL };
+	SCOPED_TEXT char *file = NULL;
 
-	s->bound = (struct bound){ .currency = NULL };
+	s->bound = (struct bound){};
 	buf_done(&s->load.mark);
-	s->load = (struct load){ .rows = 0 };
-	buf_init(&s->load.mark, LIM_INLINE);
-	buf_init(&lines, FILE_MAX);
-	buf_init(&refused, LIM_JSON - LIM_SMALL);
-	rc = put_rows(s, has_file ? '\n' : ',', &lines, &refused, &file);
+	s->load = (struct load){ .mark.max = LIM_INLINE };
+
+	const int rc = put_rows(s, has_file ? '\n' : ',', &lines, &refused,
+	    &file);
+
 	if (file != NULL && !set_file(s, file))
-		goto out;
+		return;
 	if (rc == PO_ENOENT || buf_left(&refused) > 0)
 		give_up(s, "bad_input", "a row cannot be sent", &refused);
 	else if (rc != 0)
@@ -356,8 +386,4 @@ submit_load(struct submit *s)
 	else if (set_input(s, mem_printf("{\"lines\":[%.*s]}",
 	    (int)buf_left(&lines) - 1, buf_text(&lines))))
 		create(s, false);
-out:
-	mem_free(file);
-	buf_done(&lines);
-	buf_done(&refused);
 }

@@ -3,6 +3,8 @@
  */
 #include "worker/submit/record.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -19,6 +21,7 @@
 #include "provider/stream_reader.h"
 #include "provider/auth_token.h"
 #include "provider/price/usage_event.h"
+#include "common/scope.h"
 #include "common/statedir/recording.h"
 #include "worker/sse.h"
 #include "common/text.h"
@@ -74,24 +77,25 @@ decode(const struct job *j, size_t *ret_len)
 static int
 append_body(const struct job *j, char *envelope, size_t *len)
 {
-	int	 fd = open(j->body, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-	ssize_t	 n = fd != -1 ? read(fd, envelope + *len, j->body_len) : -1;
+	SCOPED_FD int fd = open(j->body, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 
-	fd_close(&fd);
+	if (fd == -1)
+		return PO_EIO;
+	if (read(fd, envelope + *len, j->body_len) != (ssize_t)j->body_len)
+		return PO_EIO;
 	*len += j->body_len;
-	return n == (ssize_t)j->body_len ? 0 : PO_EIO;
+	return 0;
 }
 
 static void
 note_object(struct submit *s, const struct answer *a)
 {
-	struct recording	*file = &s->record->file;
-	char			*id = NULL;
+	struct recording *file = &s->record->file;
+	SCOPED_TEXT char *id = NULL;
 
 	if (file->fd != -1 && file->info.object[0] == '\0' &&
 	    forward_object(s->w->provider, a, &id) == 0)
 		recording_set_object(file, id);
-	mem_free(id);
 }
 
 /* The caller may download the files that its response links to. */
@@ -143,11 +147,12 @@ on_hold(evutil_socket_t fd, short what, void *arg)
 static int
 ask_usage(struct submit *s, struct request *request)
 {
-	const int	 rc = s->job.is_budgeted ?
-			    usage_event_ask(s->w->provider, request) : 0;
+	int rc = 0;
 
+	if (s->job.is_budgeted)
+		rc = usage_event_ask(s->w->provider, request);
 	s->record->hides_usage = rc == 1;
-	return rc < 0 ? rc : 0;
+	return MIN(rc, 0);
 }
 
 /* The mark records the price of an unlisted request like a quote. */
@@ -162,31 +167,59 @@ take_price(struct submit *s, const char *price)
 }
 
 /* The body of a large request is not in memory, so its mode is not known. */
-static int
-finish_request(struct submit *s, struct request *r)
+static bool
+is_foreground(const struct provider *p, const struct request *r)
 {
-	const struct provider	*p = s->w->provider;
-	struct buf		 clean;
+	SCOPED_BUF struct buf clean = { .max = 6 * r->body_len + 64 };
 
-	buf_init(&clean, 6 * r->body_len + 64);
-	s->is_foreground = !provider_is_sync(p) && r->body != NULL &&
-	    r->rest_len == 0 && provider_is_awaited(p, "{}", 2) &&
-	    jtext_clean(r->body, r->body_len, &clean) == 0 &&
+	if (provider_is_sync(p) || r->body == NULL || r->rest_len != 0 ||
+	    !provider_is_awaited(p, "{}", 2))
+		return false;
+	return jtext_clean(r->body, r->body_len, &clean) == 0 &&
 	    provider_is_awaited(p, buf_text(&clean), buf_left(&clean));
-	buf_done(&clean);
-	return ask_usage(s, r);
+}
+
+/* Builds the request that a gateway has stored. */
+static int
+build_forwarded(struct submit *s, const struct task_context *ctx,
+    struct request *ret, char **ret_error)
+{
+	const struct provider *p = s->w->provider;
+	struct record *r = s->record;
+
+	if ((r->ev_hold = evtimer_new(s->w->base, on_hold, &r->file)) == NULL)
+		return PO_ENOMEM;
+
+	size_t len = 0;
+	SCOPED_TEXT char *envelope = decode(&s->job, &len);
+	struct forward f;
+	int rc;
+
+	if (envelope == NULL)
+		return PO_ENOMEM;
+	if (s->job.body != NULL &&
+	    (rc = append_body(&s->job, envelope, &len)) != 0)
+		return rc;
+	if ((rc = forward_parse(envelope, len, &f)) != 0)
+		return rc;
+	(void)snprintf(r->token, sizeof(r->token), "%s", f.token);
+	r->is_waiting = f.mode == FORWARD_WAITING &&
+	    s->job.mode != ASSIGN_RESEND;
+	r->wants_result = forward_is_templated(p) &&
+	    provider_is_awaited(p, f.body, f.body_len);
+	r->is_stream_url = strstr(f.url, ":stream") != NULL;
+	if ((rc = take_price(s, f.price)) != 0)
+		return rc;
+	return forward_build_paid(p, ctx, &f, ret, ret_error);
 }
 
 int
 record_build(struct submit *s, struct request *ret, char **ret_error)
 {
-	const struct provider	*p = s->w->provider;
-	struct record		*r = mem_alloc(sizeof(*r));
-	struct task_context	 ctx;
-	struct forward		 f;
-	char			*envelope;
-	size_t			 len = 0;
-	int			 rc;
+	const struct provider *p = s->w->provider;
+	struct record *r = mem_alloc(sizeof(*r));
+	struct task_context ctx;
+	int rc;
 
 	if ((s->record = r) == NULL)
 		return PO_ENOMEM;
@@ -196,42 +229,33 @@ record_build(struct submit *s, struct request *ret, char **ret_error)
 	usage_filter_init(&r->filter);
 	buf_init(&r->text, INLINE_MAX);
 	job_context(&s->job, s->w, &ctx);
-	if (s->job.request == NULL) {
+	if (s->job.request != NULL) {
+		rc = build_forwarded(s, &ctx, ret, ret_error);
+	} else {
 		splice_restore_input(s->job.splice, &ctx);
 		rc = provider_build_submit(p, &ctx, ret, ret_error);
-		return rc == 0 ? finish_request(s, ret) : rc;
 	}
-	if ((r->ev_hold = evtimer_new(s->w->base, on_hold, &r->file)) == NULL ||
-	    (envelope = decode(&s->job, &len)) == NULL)
-		return PO_ENOMEM;
-	rc = s->job.body != NULL ? append_body(&s->job, envelope, &len) : 0;
-	if (rc == 0 && (rc = forward_parse(envelope, len, &f)) == 0) {
-		(void)snprintf(r->token, sizeof(r->token), "%s", f.token);
-		r->is_waiting = f.mode == FORWARD_WAITING &&
-		    s->job.mode != ASSIGN_RESEND;
-		r->wants_result = forward_is_templated(p) &&
-		    provider_is_awaited(p, f.body, f.body_len);
-		r->is_stream_url = strstr(f.url, ":stream") != NULL;
-		if ((rc = take_price(s, f.price)) == 0)
-			rc = forward_build_paid(p, &ctx, &f, ret, ret_error);
-	}
-	mem_free(envelope);
-	return rc == 0 ? finish_request(s, ret) : rc;
+	if (rc != 0)
+		return rc;
+	s->is_foreground = is_foreground(p, ret);
+	return ask_usage(s, ret);
 }
 
 /* A reader may have the file of an earlier send open, so it is not reused. */
 static int
 create(const struct submit *s)
 {
-	const int	 flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
-	char		*path = recording_path(s->w->state_dir, s->job.task,
-			    s->job.attempt);
-	int		 fd = -1;
+	const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
+	SCOPED_TEXT char *path = recording_path(s->w->state_dir, s->job.task,
+	    s->job.attempt);
 
-	if (path != NULL && (fd = open(path, flags, 0640)) == -1 &&
-	    errno == EEXIST && unlink(path) == 0)
-		fd = open(path, flags, 0640);
-	mem_free(path);
+	if (path == NULL)
+		return -1;
+
+	const int fd = open(path, flags, 0640);
+
+	if (fd == -1 && errno == EEXIST && unlink(path) == 0)
+		return open(path, flags, 0640);
 	return fd;
 }
 
@@ -240,8 +264,8 @@ static bool
 looks_like_events(const char *data, size_t len)
 {
 	return len > 0 && (*data == ':' ||
-	    memcmp(data, "data:", len < 5 ? len : 5) == 0 ||
-	    memcmp(data, "event:", len < 6 ? len : 6) == 0);
+	    memcmp(data, "data:", MIN(len, 5)) == 0 ||
+	    memcmp(data, "event:", MIN(len, 6)) == 0);
 }
 
 static void
@@ -288,21 +312,19 @@ keep(struct submit *s, const void *data, size_t len)
 static void
 keep_visible(struct submit *s, const void *data, size_t len)
 {
-	struct record	*r = s->record;
-	struct buf	 visible;
+	struct record *r = s->record;
+	SCOPED_BUF struct buf visible = { .max = 2 * (size_t)EVENT_MAX };
 
 	if (!r->hides_usage || r->shape != SHAPE_SSE) {
 		if (len > 0)
 			keep(s, data, len);
 		return;
 	}
-	buf_init(&visible, 2 * (size_t)EVENT_MAX);
 	if (!r->is_damaged)
 		r->is_damaged = usage_filter_feed(&r->filter, data, len,
 		    &visible) != 0;
 	if (buf_left(&visible) > 0)
 		keep(s, buf_head(&visible), buf_left(&visible));
-	buf_done(&visible);
 }
 
 /*
@@ -393,8 +415,9 @@ final_state(const struct submit *s, struct outcome *o)
 	case OUTCOME_RESULT:
 		if (r->is_damaged)
 			return RECORDING_CUT;
-		return s->final.class == POLL_DONE ? RECORDING_COMPLETE :
-		    RECORDING_UNKNOWN;
+		if (s->final.class != POLL_DONE)
+			return RECORDING_UNKNOWN;
+		return RECORDING_COMPLETE;
 	case OUTCOME_THROTTLED:
 	case OUTCOME_ACCOUNT:
 		if (!r->is_waiting)
@@ -405,13 +428,15 @@ final_state(const struct submit *s, struct outcome *o)
 		return RECORDING_COMPLETE;
 	case OUTCOME_REJECTED:
 	case OUTCOME_FAILED:
-		return s->job.mode == ASSIGN_RESEND ? RECORDING_UNKNOWN :
-		    RECORDING_COMPLETE;
+		if (s->job.mode == ASSIGN_RESEND)
+			return RECORDING_UNKNOWN;
+		return RECORDING_COMPLETE;
 	case OUTCOME_UNKNOWN:
 		if (r->shape != SHAPE_WHOLE)
 			return RECORDING_CUT;
-		return s->call.code == CURLE_OK ? RECORDING_UNKNOWN :
-		    RECORDING_PENDING;
+		if (s->call.code == CURLE_OK)
+			return RECORDING_UNKNOWN;
+		return RECORDING_PENDING;
 	case OUTCOME_UNSENT:
 	case OUTCOME_DUPLICATE:
 	case OUTCOME_MAX:
@@ -427,8 +452,9 @@ note_estimate(struct submit *s)
 	const struct record	*r = s->record;
 	struct task_context	 ctx;
 
-	s->job.estimate = s->final.estimate.amount[0] != '\0' ?
-	    s->final.estimate : s->verdict.estimate;
+	s->job.estimate = s->final.estimate;
+	if (s->job.estimate.amount[0] == '\0')
+		s->job.estimate = s->verdict.estimate;
 	/* A re-send says nothing about the request before it. */
 	if (s->verdict.cost != NULL || r->is_unread ||
 	    s->job.mode == ASSIGN_RESEND || !record_is_stream(s) ||
