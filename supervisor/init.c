@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -30,11 +31,13 @@ note_exit(struct init *in, int status)
 {
 	in->supervisor = -1;
 	in->has_crashed = WIFSIGNALED(status);
-	in->code = in->has_crashed ? 128 + WTERMSIG(status) :
-	    WEXITSTATUS(status);
-	if (in->has_crashed)
+	if (in->has_crashed) {
+		in->code = 128 + WTERMSIG(status);
 		log_warnx("init: the supervisor died of signal %d",
 		    WTERMSIG(status));
+	} else {
+		in->code = WEXITSTATUS(status);
+	}
 	if (in->code == EXIT_CODE_OK)
 		in->is_stopping = true;
 	else
@@ -85,7 +88,7 @@ init_run(void)
 	sigset_t set, former;
 
 	(void)sigemptyset(&set);
-	for (size_t i = 0; i < sizeof(signals) / sizeof(*signals); i++)
+	for (size_t i = 0; i < countof(signals); i++)
 		(void)sigaddset(&set, signals[i]);
 	(void)signal(SIGCHLD, SIG_DFL);
 	(void)signal(SIGPIPE, SIG_IGN);

@@ -1,13 +1,18 @@
 /*
  * capacity.c - how much work a kind may have, and what a stopping host takes.
  */
+#include <sys/param.h>
+
+#include <stdcountof.h>
+
 #include "supervisor/supervisor.h"
 
 unsigned int
 kind_limit(const struct kind *k)
 {
-	return k->conf != NULL && k->conf->concurrency > 0 ?
-	    (unsigned int)k->conf->concurrency : 0;
+	if (k->conf == NULL)
+		return 0;
+	return (unsigned int)MAX(k->conf->concurrency, 0);
 }
 
 bool
@@ -25,7 +30,7 @@ stop_polls(const struct super *super)
 
 	if (super->state != SUPER_STOPPING)
 		return false;
-	for (size_t i = 0; i < sizeof(awaited) / sizeof(*awaited); i++)
+	for (size_t i = 0; i < countof(awaited); i++)
 		if (super->ntasks[awaited[i]] > 0)
 			return true;
 	return false;

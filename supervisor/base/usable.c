@@ -14,8 +14,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/secret.h"
+#include "common/scope.h"
 #include "common/text.h"
 
 /* Under systemd, the setting of the shipped unit that hides a path, or NULL. */
@@ -31,8 +33,10 @@ hidden_by(const char *path)
 	if (fnmatch("/@(home|root|run/user)/*", path, FNM_EXTMATCH) == 0)
 		return "the unit's ProtectHome=yes hides home directories, so "
 		    "move the file";
-	return fnmatch("?(/var)/tmp/*", path, FNM_EXTMATCH) == 0 ? "the unit's "
-	    "PrivateTmp=yes hides /tmp and /var/tmp, so move the file" : NULL;
+	if (fnmatch("?(/var)/tmp/*", path, FNM_EXTMATCH) == 0)
+		return "the unit's PrivateTmp=yes hides /tmp and /var/tmp, so "
+		    "move the file";
+	return NULL;
 }
 
 static void
@@ -46,21 +50,17 @@ explain_unreadable(const char *path, int error, struct buf *faults)
 		(void)buf_printf(faults, "another user owns it, so run `chown "
 		    "%u %s`", (unsigned int)geteuid(), path);
 	else
-		(void)buf_puts(faults, hidden_by(path) != NULL ?
-		    hidden_by(path) : "put it there, readable only by the "
-		    "service's user");
+		(void)buf_puts(faults, text_or(hidden_by(path),
+		    "put it there, readable only by the service's user"));
 	(void)buf_puts(faults, ", and then reload\n");
 }
 
 bool
 usable_has_key(const struct conf *conf, const char *provider)
 {
-	char	*path = conf_secret_path(conf, provider);
-	bool	 is_missing;
+	SCOPED_TEXT char *path = conf_secret_path(conf, provider);
 
-	is_missing = path != NULL && access(path, F_OK) != 0 && errno == ENOENT;
-	mem_free(path);
-	return !is_missing;
+	return path == NULL || access(path, F_OK) == 0 || errno != ENOENT;
 }
 
 bool
@@ -96,6 +96,18 @@ usable_key(const char *path, struct buf *faults)
 	return false;
 }
 
+static bool
+had_program(const struct conf *old, const struct conf_kind *k)
+{
+	if (old == NULL)
+		return false;
+
+	const struct conf_kind *was = conf_find_kind(old, k->name);
+
+	return was != NULL && was->command != NULL &&
+	    strcmp(was->command[0], k->command[0]) == 0;
+}
+
 bool
 usable_programs(const struct conf *conf, const struct conf *old,
     struct buf *faults)
@@ -103,22 +115,19 @@ usable_programs(const struct conf *conf, const struct conf *old,
 	const size_t	 before = buf_left(faults);
 
 	for (size_t i = 0; i < conf->nkinds; i++) {
-		const struct conf_kind	*k = &conf->kinds[i];
-		const struct conf_kind	*was = old != NULL ?
-		    conf_find_kind(old, k->name) : NULL;
-		const char		*why, *next;
+		const struct conf_kind *k = &conf->kinds[i];
 
-		if (k->command == NULL || k->is_webhook || (was != NULL &&
-		    was->command != NULL &&
-		    strcmp(was->command[0], k->command[0]) == 0) ||
-		    access(k->command[0], X_OK) == 0)
+		if (k->command == NULL || k->is_webhook ||
+		    had_program(old, k) || access(k->command[0], X_OK) == 0)
 			continue;
-		why = strerror(errno);
-		next = hidden_by(k->command[0]);
+
+		const char *why = strerror(errno);
+
 		(void)buf_printf(faults, "%s:%d: kind %s: command: expected an "
 		    "executable program, found \"%s\" (%s); %s\n", conf->path,
-		    k->line, k->name, k->command[0], why, next != NULL ? next :
-		    "install it, or correct the path");
+		    k->line, k->name, k->command[0], why,
+		    text_or(hidden_by(k->command[0]),
+		    "install it, or correct the path"));
 	}
 	return buf_left(faults) == before;
 }
@@ -127,12 +136,15 @@ usable_programs(const struct conf *conf, const struct conf *old,
 static void
 check_once(char *path, struct buf *faults)
 {
-	char	*named = path != NULL ? mem_printf("key %s ", path) : NULL;
+	SCOPED_TEXT char *taken = path;
+
+	if (taken == NULL)
+		return;
+
+	SCOPED_TEXT char *named = mem_printf("key %s ", taken);
 
 	if (named != NULL && strstr(buf_text(faults), named) == NULL)
-		(void)usable_key(path, faults);
-	mem_free(named);
-	mem_free(path);
+		(void)usable_key(taken, faults);
 }
 
 bool
@@ -144,9 +156,10 @@ usable_all(const struct conf *conf, struct buf *faults)
 	for (size_t i = 0; i < conf->nkinds; i++) {
 		const struct conf_kind	*k = &conf->kinds[i];
 
-		if (k->provider != NULL || k->is_webhook)
-			check_once(conf_secret_path(conf, k->is_webhook ?
-			    k->name : k->provider), faults);
+		if (k->is_webhook)
+			check_once(conf_secret_path(conf, k->name), faults);
+		else if (k->provider != NULL)
+			check_once(conf_secret_path(conf, k->provider), faults);
 	}
 	if (conf->store.url != NULL)
 		check_once(conf_store_secret(conf), faults);

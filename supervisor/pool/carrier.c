@@ -6,6 +6,7 @@
 
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "provider/batch/carrier.h"
 #include "supervisor/base/usable.h"
 #include "supervisor/supervisor.h"
@@ -46,8 +47,9 @@ carrier_update(struct super *super, struct kind *k)
 static struct kind *
 kind_get(struct super *super, const char *name)
 {
-	return kind_find(super, name) == NULL && kind_add(super, name) != 0 ?
-	    NULL : kind_find(super, name);
+	if (kind_find(super, name) == NULL && kind_add(super, name) != 0)
+		return NULL;
+	return kind_find(super, name);
 }
 
 static void
@@ -94,13 +96,16 @@ carrier_list_providers(struct super *super, struct array *ret)
 void
 carrier_serve_sent(struct super *super, const char *list)
 {
-	char	*copy = list != NULL && *list != '\0' ? mem_strdup(list) : NULL;
-	char	*rest = copy, *provider, *kind;
+	if (list == NULL || *list == '\0')
+		return;
 
-	while ((provider = strsep(&rest, "\n")) != NULL) {
-		kind = strsep(&provider, " ");
+	SCOPED_TEXT char *copy = mem_strdup(list);
+
+	for (char *rest = copy; rest != NULL;) {
+		char *provider = strsep(&rest, "\n");
+		const char *kind = strsep(&provider, " ");
+
 		if (provider != NULL)
 			serve(super, kind, provider);
 	}
-	mem_free(copy);
 }

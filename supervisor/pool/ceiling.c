@@ -30,9 +30,10 @@ measure(struct ceiling_burst *b, const struct ceiling_burst *previous)
 			    (double)MAX(1, mono_diff_ms(b->at, previous->at));
 
 	b->is_confirmed = rate > 0.8 * before && rate < 1.3 * before;
-	b->misses = previous->refused >= STREAK ||
-	    (b->is_confirmed && rate > 0.92 * before) ? 0 :
-	    previous->misses + 1;
+	b->misses = previous->misses + 1;
+	if (previous->refused >= STREAK ||
+	    (b->is_confirmed && rate > 0.92 * before))
+		b->misses = 0;
 	b->rate = MAX(rate, before / CUT_MAX);
 }
 

@@ -6,6 +6,7 @@
  */
 #include <sys/wait.h>
 
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
 #include "proto/check.h"
 #include "supervisor/supervisor.h"
@@ -32,23 +33,36 @@ on_noted(struct super *super, enum db_outcome outcome, PGresult *res, void *arg)
 		super->tick.is_wanted = true;
 }
 
+/* The word of note_check() for an exit code, or NULL if the check failed. */
+static const char *
+result_of(int code)
+{
+	switch (code & ~CHECK_URL_DOWN) {
+	case EXIT_CODE_OK:
+		return "ok";
+	case EXIT_CODE_DOWN:
+		return "down";
+	case EXIT_CODE_SECRET:
+		return "refused";
+	default:
+		return NULL;
+	}
+}
+
 void
 hold_check_end(struct super *super, struct kind *k, int status)
 {
-	const int	 both = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-	const int	 code = both & ~CHECK_URL_DOWN;
-	const char	*result = code == EXIT_CODE_OK ? "ok" :
-			    code == EXIT_CODE_DOWN ? "down" :
-			    code == EXIT_CODE_SECRET ? "refused" : NULL;
-	struct db_call	*c;
+	const int code = WEXITSTATUS(status);
 
 	k->is_checking = false;
-	if (result == NULL)
+	if (!WIFEXITED(status) || result_of(code) == NULL)
 		return;
-	c = db_call_new("note a check",
+
+	struct db_call *c = db_call_new("note a check",
 	    "select payonce.note_check($1, $2, $3)");
+
 	db_call_add_text(c, k->name);
-	db_call_add_text(c, result);
-	db_call_add_text(c, both != code ? "t" : "f");
+	db_call_add_text(c, result_of(code));
+	db_call_add_text(c, bool_param((code & CHECK_URL_DOWN) != 0));
 	(void)db_call_send(super->db, &c, on_noted, NULL);
 }

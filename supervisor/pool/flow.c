@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/num.h"
 #include "supervisor/supervisor.h"
 
@@ -36,10 +37,13 @@ flow_admits(const struct pool *p, const struct task *t)
 
 	if (t->mode != ASSIGN_SUBMIT)
 		return true;
-	f->full_by = wait_ms > 0 ? BOTTLENECK_SLOTS : BOTTLENECK_NONE;
-	if (wait_ms > 0)
+	if (wait_ms > 0) {
+		f->full_by = BOTTLENECK_SLOTS;
 		wake_within(p->super, wait_ms);
-	if (wait_ms > 0 || !is_auto(p->kind))
+		return false;
+	}
+	f->full_by = BOTTLENECK_NONE;
+	if (!is_auto(p->kind))
 		return wait_ms == 0;
 	if (count_open(p) == 0 && (!mono_is_set(f->sent_at) ||
 	    mono_diff_ms(mono_now(), f->sent_at) > IDLE_MS))
@@ -78,8 +82,9 @@ dollars(const char *amount, const char *currency)
 	char		 billionths[96];
 	const char	*at = billionths;
 
-	if (amount == NULL || (currency != NULL && strcmp(currency, "USD") !=
-	    0) || num_decimal_mul(amount, "1000000000", billionths,
+	if (amount == NULL || strcmp(text_or(currency, "USD"), "USD") != 0)
+		return -1;
+	if (num_decimal_mul(amount, "1000000000", billionths,
 	    sizeof(billionths)) != 0)
 		return -1;
 	return (double)num_take(&at) / 1e9;
@@ -115,8 +120,9 @@ find_bottleneck(const struct kind *k)
 		return BOTTLENECK_RATE;
 	if (k->inflight == 0)
 		return BOTTLENECK_NONE;
-	return f->full_by != BOTTLENECK_NONE || !is_auto(k) ? f->full_by :
-	    window_cause(&f->window);
+	if (f->full_by != BOTTLENECK_NONE || !is_auto(k))
+		return f->full_by;
+	return window_cause(&f->window);
 }
 
 static void

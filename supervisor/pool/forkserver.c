@@ -8,6 +8,7 @@
  */
 #include "supervisor/pool/forkserver.h"
 
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
@@ -73,8 +74,8 @@ start(struct pool *p)
 
 	f->stamp = p->stamp;
 	f->born = mono_now();
-	f->until = mono_add_ms(f->born, key_ms > 0 && key_ms < LIFE_MS ?
-	    key_ms : LIFE_MS);
+	f->until = mono_add_ms(f->born,
+	    key_ms > 0 ? MIN(key_ms, LIFE_MS) : LIFE_MS);
 	if (sock == -1)
 		return;
 	f->event = event_new(p->super->base, sock, EV_READ | EV_PERSIST,

@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "supervisor/supervisor.h"
 
@@ -23,27 +24,38 @@ limit_free(struct limit *l)
 	mem_free(l);
 }
 
+static struct limit *
+limit_new(const char *key, const char *model)
+{
+	struct limit *l = mem_alloc(sizeof(*l));
+
+	if (l == NULL)
+		return NULL;
+	l->key = mem_strdup(key);
+	l->model = mem_strdup(model);
+	if (l->key == NULL || l->model == NULL) {
+		limit_free(l);
+		return NULL;
+	}
+	return l;
+}
+
 struct limit *
 limit_get(struct super *super, const struct kind *k, const char *model)
 {
-	const char	*key = k->key != NULL ? k->key : k->name;
-	struct limit	*l;
+	const char *key = text_or(k->key, k->name);
+	struct limit *l;
 
-	if (model == NULL)
-		model = "";
+	model = text_or_empty(model);
 	TAILQ_FOREACH(l, &super->limits, link)
 		if (strcmp(l->model, model) == 0 && strcmp(l->key, key) == 0)
 			break;
 	if (l != NULL)
 		TAILQ_REMOVE(&super->limits, l, link);
-	else if ((l = mem_alloc(sizeof(*l))) == NULL)
-		return NULL;
-	else if ((l->key = mem_strdup(key)) == NULL ||
-	    (l->model = mem_strdup(model)) == NULL) {
-		limit_free(l);
-		return NULL;
-	} else
+	else if ((l = limit_new(key, model)) != NULL)
 		super->nlimits++;
+	else
+		return NULL;
 	TAILQ_INSERT_HEAD(&super->limits, l, link);
 	l->used_at = mono_now();
 	return l;

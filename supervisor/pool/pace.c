@@ -48,15 +48,16 @@ pace_note_throttled(struct pace *p, struct mono now, int64_t pause_ms)
 	if (p->interval_us != 0 && !p->has_sent)
 		return false;
 	p->has_sent = false;
-	if (p->rounds++ == 0)
-		p->interval_us = p->interval_us == 0 ? FIRST_US :
-		    p->interval_us < MAX_US / 2 ? p->interval_us * 2 : MAX_US;
+	if (p->rounds++ == 0) {
+		p->interval_us = MIN(2 * p->interval_us, MAX_US);
+		if (p->interval_us == 0)
+			p->interval_us = FIRST_US;
+	}
 	if (p->rounds >= ROUNDS_MAX) {
 		p->rounds = 0;
 		return true;
 	}
-	p->next_at = mono_add_ms(now, pause_ms > waits_ms[p->rounds] ?
-	    pause_ms : waits_ms[p->rounds]);
+	p->next_at = mono_add_ms(now, MAX(pause_ms, waits_ms[p->rounds]));
 	return false;
 }
 
@@ -87,7 +88,9 @@ quota_interval_us(const struct pace *p, struct mono now)
 	if (mono_diff_ms(now, p->quota_sent_at) >= q->reset_ms)
 		return q->reset_ms * (2 * q->left >= q->limit ? 900 : 1000) /
 		    MAX(1, q->limit - q->left);
-	return left > 0 ? q->reset_ms * 1000 / (left + 1) : INT64_MAX;
+	if (left <= 0)
+		return INT64_MAX;
+	return q->reset_ms * 1000 / (left + 1);
 }
 
 /*
@@ -146,13 +149,15 @@ pace_reset(struct pace *p)
 static int64_t
 quota_wait_ms(const struct pace *p, struct mono now)
 {
-	const int64_t reset_ms = p->quota.reset_ms - mono_diff_ms(now,
-	    p->quota_sent_at);
+	int64_t reset_ms = p->quota.reset_ms -
+	    mono_diff_ms(now, p->quota_sent_at);
 
 	if (p->quota_us == 0)
 		return 0;
+	if (reset_ms <= 0)
+		reset_ms = mono_diff_ms(p->quota_until, now) + 1;
 	return MIN(p->quota_us / 1000 - mono_diff_ms(now, p->last_at),
-	    reset_ms > 0 ? reset_ms : mono_diff_ms(p->quota_until, now) + 1);
+	    reset_ms);
 }
 
 int64_t
@@ -160,8 +165,9 @@ pace_take(struct pace *p, struct mono now)
 {
 	int64_t wait_ms = 0;
 
-	p->quota_us = mono_is_before(now, p->quota_until) ?
-	    quota_interval_us(p, now) : 0;
+	p->quota_us = 0;
+	if (mono_is_before(now, p->quota_until))
+		p->quota_us = quota_interval_us(p, now);
 	if ((wait_ms = quota_wait_ms(p, now)) > 0)
 		return wait_ms;
 	if (mono_is_before(now, p->ceiling_at))

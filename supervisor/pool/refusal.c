@@ -11,6 +11,8 @@
  */
 #include "supervisor/pool/refusal.h"
 
+#include <sys/param.h>
+
 #include <string.h>
 
 #include "common/mem.h"
@@ -204,11 +206,15 @@ decide_named(const struct refusal_history *h, struct refused_task *t)
 static enum refusal_action
 decide_unclear(struct refusal_history *h, struct refused_task *t)
 {
-	if (h->streak >= SUSPECT_STREAK)
-		return t->count > 1 || h->streak >= CERTAIN_STREAK ?
-		    REFUSAL_DOUBT_KIND : REFUSAL_DEFER_TASK;
+	if (h->streak >= SUSPECT_STREAK) {
+		if (t->count > 1 || h->streak >= CERTAIN_STREAK)
+			return REFUSAL_DOUBT_KIND;
+		return REFUSAL_DEFER_TASK;
+	}
 	t->repeats += t->count > 1;
-	return t->repeats >= REPEATS ? fail_or_defer(h, t) : REFUSAL_DEFER_TASK;
+	if (t->repeats >= REPEATS)
+		return fail_or_defer(h, t);
+	return REFUSAL_DEFER_TASK;
 }
 
 /*
@@ -245,9 +251,12 @@ decide_account(struct refusal_history *h, struct refused_task *t,
 	    (!is_401 && !is_403 && has_word(r->body, about_account)) ||
 	    (is_401 && mentions(r, about_any_key)))
 		return decide_named(h, t);
-	if ((is_401 || is_403) && (mentions(r, about_access) || names_model(r)))
-		return is_403 && !r->is_default_model ? REFUSAL_FAIL_TASK :
-		    fail_or_defer(h, t);
+	if ((is_401 || is_403) &&
+	    (mentions(r, about_access) || names_model(r))) {
+		if (is_403 && !r->is_default_model)
+			return REFUSAL_FAIL_TASK;
+		return fail_or_defer(h, t);
+	}
 	if (is_401 || mentions(r, about_key))
 		return decide_named(h, t);
 	if (is_403 && (!r->is_default_model || h->serves_other_models))
@@ -265,8 +274,9 @@ decide_error(const struct refusal_history *h, struct refused_task *t)
 	if (h->streak >= SUSPECT_STREAK)
 		return t->count == 1 ? REFUSAL_STOP_KIND : REFUSAL_DEFER_TASK;
 	t->repeats += t->count > 1;
-	return t->repeats >= (t->accepted != h->accepted ? REPEATS :
-	    LONE_REPEATS) ? REFUSAL_FAIL_TASK : REFUSAL_DEFER_TASK;
+	if (t->repeats >= (t->accepted != h->accepted ? REPEATS : LONE_REPEATS))
+		return REFUSAL_FAIL_TASK;
+	return REFUSAL_DEFER_TASK;
 }
 
 /*
@@ -293,8 +303,10 @@ decide_throttled(struct refusal_history *h, struct refused_task *t,
 		t->accepted = h->accepted;
 		t->repeats = 0;
 	}
-	return ++t->repeats >= REPEATS && t->accepted != h->accepted ?
-	    REFUSAL_FAIL_TASK : REFUSAL_DEFER_TASK;
+	t->repeats++;
+	if (t->repeats >= REPEATS && t->accepted != h->accepted)
+		return REFUSAL_FAIL_TASK;
+	return REFUSAL_DEFER_TASK;
 }
 
 void
@@ -316,7 +328,7 @@ refusal_decide(struct refusal_history *h, const struct refusal *r,
 	*ret_backoff_ms = 1000;
 	if (t == NULL)
 		return REFUSAL_STOP_KIND;
-	*ret_backoff_ms <<= t->count < DOUBLINGS_MAX ? t->count : DOUBLINGS_MAX;
+	*ret_backoff_ms <<= MIN(t->count, DOUBLINGS_MAX);
 	t->count++;
 	if (r->is_throttled)
 		return decide_throttled(h, t, r);

@@ -18,8 +18,10 @@ slots_note_refusal(struct slots *s, int64_t asked_ms, struct mono now)
 {
 	if (s->open == 0)
 		return false;
-	s->wait_ms = s->open == s->accepted ?
-	    MIN(2 * s->wait_ms, PROBE_MAX_MS) : PROBE_MS;
+	if (s->open == s->accepted)
+		s->wait_ms = MIN(2 * s->wait_ms, PROBE_MAX_MS);
+	else
+		s->wait_ms = PROBE_MS;
 	s->accepted = s->open;
 	s->probes = 0;
 	s->probe_at = mono_add_ms(now, MAX(s->wait_ms, asked_ms));
@@ -35,8 +37,9 @@ is_full(const struct slots *s)
 int64_t
 slots_wait_ms(const struct slots *s, struct mono now)
 {
-	return is_full(s) && mono_is_before(now, s->probe_at) ?
-	    mono_diff_ms(s->probe_at, now) + 1 : 0;
+	if (!is_full(s) || !mono_is_before(now, s->probe_at))
+		return 0;
+	return mono_diff_ms(s->probe_at, now) + 1;
 }
 
 /* While probes are accepted, they follow each other ever faster. */

@@ -121,8 +121,10 @@ is_slow(struct window *w, double ms)
 	else if (w->doublings == 0 || ms < w->usual_ms ||
 	    (w->slow_rounds == 0 && ms < 1.25 * w->usual_ms))
 		w->usual_ms += (ms - w->usual_ms) / 2;
-	w->slow_ms = w->doublings > 0 && ms > JITTER_MS + w->usual_ms *
-	    (1.5 + 0.1 * w->doublings) ? ms : 0;
+	w->slow_ms = 0;
+	if (w->doublings > 0 &&
+	    ms > JITTER_MS + w->usual_ms * (1.5 + 0.1 * w->doublings))
+		w->slow_ms = ms;
 	return w->slow_ms > 0;
 }
 

@@ -18,6 +18,7 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/receipt/receipt.h"
+#include "common/scope.h"
 #include "supervisor/supervisor.h"
 
 #define FILE_NAME	"clock_peak"
@@ -29,21 +30,22 @@
 static int64_t
 read_peak(const char *state_dir)
 {
-	char *path = mem_printf("%s/" FILE_NAME, state_dir);
-	char *text = NULL;
+	SCOPED_TEXT char *path = mem_printf("%s/" FILE_NAME, state_dir);
+	SCOPED_TEXT char *text = NULL;
 	int64_t peak = 0;
-	int err = PO_ENOMEM;
 
-	if (path != NULL)
-		err = fd_read_file(path, FILE_MAX, &text, NULL);
-	if (err == 0) {
-		text[strcspn(text, "\n")] = '\0';
-		err = num_parse_i64(text, 0, INT64_MAX, &peak);
-	}
-	if (err != 0 && (err != PO_EIO || errno != ENOENT))
-		peak = (int64_t)time(NULL);
-	mem_free(text);
-	mem_free(path);
+	if (path == NULL)
+		return (int64_t)time(NULL);
+
+	const int err = fd_read_file(path, FILE_MAX, &text, NULL);
+
+	if (err == PO_EIO && errno == ENOENT)
+		return 0;
+	if (err != 0)
+		return (int64_t)time(NULL);
+	text[strcspn(text, "\n")] = '\0';
+	if (num_parse_i64(text, 0, INT64_MAX, &peak) != 0)
+		return (int64_t)time(NULL);
 	return peak;
 }
 

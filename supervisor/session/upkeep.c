@@ -8,6 +8,7 @@
 #include "supervisor/session/upkeep.h"
 
 #include <sys/mman.h>
+#include <sys/param.h>
 
 #include <unistd.h>
 
@@ -48,7 +49,7 @@ begin(struct chore *c, pid_t pid, int64_t every_ms)
 {
 	if (pid == -1)
 		log_warn("cannot start a process for upkeep");
-	c->pid = pid > 0 ? pid : 0;
+	c->pid = MAX(pid, 0);
 	c->began = mono_now();
 	c->next = mono_add_ms(c->began, every_ms);
 }
@@ -79,9 +80,7 @@ purge_interval_ms(const struct conf_retain *r)
 	if (r->local_s > 0 && (s == 0 || r->local_s < s))
 		s = r->local_s;
 	s /= PURGES_PER_AGE;
-	if (s > PURGE_MAX_S)
-		s = PURGE_MAX_S;
-	return (s < PURGE_MIN_S ? PURGE_MIN_S : s) * INT64_C(1000);
+	return MAX(PURGE_MIN_S, MIN(s, PURGE_MAX_S)) * INT64_C(1000);
 }
 
 void

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/scope.h"
 #include "common/statedir/bodies.h"
 #include "common/jtext.h"
 #include "common/statedir/locate.h"
@@ -33,39 +34,40 @@ static TAILQ_HEAD(, parent_fetch) fetches = TAILQ_HEAD_INITIALIZER(fetches);
 static bool
 expect_from_store(const struct conf *conf, struct task *t, struct jtext file)
 {
-	const struct jtext	 quoted = jtext_child(file, "path");
-	char			*path = NULL, *here = NULL;
-	bool			 is_missing;
+	const struct jtext quoted = jtext_child(file, "path");
+	SCOPED_TEXT char *path = NULL;
 
 	if (!conf->store.is_read || quoted.at == NULL ||
 	    jtext_child(file, "store_url").at == NULL)
 		return false;
-	if (jtext_dup_text(quoted, &path) == 0)
-		here = locate_here(conf->state_dir, path);
-	is_missing = here != NULL && access(here, F_OK) == -1;
-	if (is_missing && (locate_replace(&t->parents, path, here) != 0 ||
-	    locate_replace(&t->input, path, here) != 0))
+	if (jtext_dup_text(quoted, &path) != 0)
+		return false;
+
+	SCOPED_TEXT char *here = locate_here(conf->state_dir, path);
+
+	if (here == NULL || access(here, F_OK) == 0)
+		return false;
+	if (locate_replace(&t->parents, path, here) != 0 ||
+	    locate_replace(&t->input, path, here) != 0)
 		fatalx("out of memory for a task's input");
-	mem_free(path);
-	mem_free(here);
-	return is_missing;
+	return true;
 }
 
 /* Gives the parents' files their paths on this host; true if one is missing. */
 static bool
 localize_all(const struct conf *conf, struct task *t)
 {
-	struct jtext_iter	 parents, files;
-	struct jtext		 parent, result, file;
-	struct buf		 clean;
-	bool			 is_missing = false;
+	SCOPED_BUF struct buf clean = { .max = TEXT_MAX };
+	struct jtext_iter parents, files;
+	struct jtext parent, file;
+	bool is_missing = false;
 
-	buf_init(&clean, TEXT_MAX);
 	if (jtext_clean_saved(t->parents, strlen(t->parents), &clean) != 0)
-		buf_reset(&clean);
+		return false;
 	jtext_iter_init(&parents, jtext_of(&clean));
 	while (jtext_iter_next(&parents, NULL, &parent)) {
-		result = jtext_child(parent, "result");
+		const struct jtext result = jtext_child(parent, "result");
+
 		jtext_iter_init(&files, jtext_child(result, "artifacts"));
 		while (jtext_iter_next(&files, NULL, &file))
 			is_missing |= expect_from_store(conf, t, file);
@@ -73,7 +75,6 @@ localize_all(const struct conf *conf, struct task *t)
 		    locate_result(conf->state_dir, result, &t->input) != 0)
 			fatalx("out of memory for a task's input");
 	}
-	buf_done(&clean);
 	return is_missing;
 }
 
@@ -94,9 +95,7 @@ add_fetch(const struct task *t, const char *body)
 bool
 fetch_body(struct super *super, struct task *t)
 {
-	const char	*dir = super->conf->state_dir;
-	char		*from;
-	bool		 is_here;
+	const char *dir = super->conf->state_dir;
 
 	/* A poll needs a call's input, which is in that file, and no more. */
 	if (t->state == TS_POLL_WAIT && t->input != NULL) {
@@ -106,17 +105,18 @@ fetch_body(struct super *super, struct task *t)
 	}
 	if (t->body_name == NULL || t->body != NULL)
 		return false;
-	from = mem_printf("%s/" BODIES_DIR "/" BODIES_OF_CALLS "%s", dir,
-	    t->body_name);
+
+	SCOPED_TEXT char *from = mem_printf("%s/" BODIES_DIR "/"
+	    BODIES_OF_CALLS "%s", dir, t->body_name);
+
 	t->body = mem_printf("%s/" BODIES_DIR "/" BODIES_OF_TASKS "%lld.%lld",
 	    dir, (long long)t->id, (long long)t->token);
 	if (from == NULL || t->body == NULL)
 		fatalx("out of memory for a fetch");
-	is_here = strchr(t->body_name, '/') == NULL && link(from, t->body) == 0;
-	mem_free(from);
-	if (!is_here)
-		add_fetch(t, t->body);
-	return !is_here;
+	if (strchr(t->body_name, '/') == NULL && link(from, t->body) == 0)
+		return false;
+	add_fetch(t, t->body);
+	return true;
 }
 
 bool

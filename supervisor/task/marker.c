@@ -8,6 +8,7 @@
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "supervisor/supervisor.h"
 
 /* The task that waits for the answer.  A later worker may have another URL. */
@@ -53,20 +54,19 @@ note(const struct child *c, int64_t task, const char *url, const char *other)
 int
 marker_take(struct child *c, const struct frame *f)
 {
-	struct msg_marker	 m;
-	char			*url = NULL, *other = NULL;
-	int			 rc = msg_unpack_marker(f->body, f->len, &m);
+	SCOPED_TEXT char *url = NULL;
+	SCOPED_TEXT char *other = NULL;
+	struct msg_marker m;
+	int rc = msg_unpack_marker(f->body, f->len, &m);
 
 	if (rc != 0)
 		return rc;
 	if (m.task > INT64_MAX || m.url.len == 0)
 		return PO_EINVAL;
-	rc = mp_dup_opt(m.url, &url);
-	if (rc == 0)
-		rc = mp_dup_opt(m.other, &other);
-	if (rc == 0)
-		note(c, (int64_t)m.task, url, other);
-	mem_free(url);
-	mem_free(other);
-	return rc;
+	if ((rc = mp_dup_opt(m.url, &url)) != 0)
+		return rc;
+	if ((rc = mp_dup_opt(m.other, &other)) != 0)
+		return rc;
+	note(c, (int64_t)m.task, url, other);
+	return 0;
 }
