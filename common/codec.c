@@ -79,28 +79,31 @@ int
 codec_put_percent(struct buf *out, const char *s, size_t len,
     enum codec_place place)
 {
-	char	 text[4];
-	int	 rc = 0;
+	for (size_t i = 0; i < len; i++) {
+		char text[4];
 
-	for (size_t i = 0; rc == 0 && i < len; i++)
-		rc = buf_put(out, text, codec_percent(s[i], place, text));
-	return rc;
+		if (buf_put(out, text, codec_percent(s[i], place, text)) != 0)
+			return PO_ENOMEM;
+	}
+	return 0;
 }
 
 char *
 codec_decode_percent(const char *s, size_t len, size_t *ret_len)
 {
-	char	*text = mem_alloc(len + 1);
-	size_t	 n = 0;
-	int	 high, low;
+	char *text = mem_alloc(len + 1);
+	size_t n = 0;
 
 	if (text == NULL)
 		return NULL;
 	for (size_t i = 0; i < len; i++) {
-		high = s[i] == '%' && len - i > 2 ?
-		    digit_value(s[i + 1], true) : -1;
-		low = high >= 0 ? digit_value(s[i + 2], true) : -1;
-		if (low >= 0) {
+		int high = -1, low = -1;
+
+		if (s[i] == '%' && len - i > 2) {
+			high = digit_value(s[i + 1], true);
+			low = digit_value(s[i + 2], true);
+		}
+		if (high >= 0 && low >= 0) {
 			text[n++] = (char)(high * 16 + low);
 			i += 2;
 		} else {

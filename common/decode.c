@@ -1,6 +1,8 @@
 /*
  * decode.c - converts a text file to UTF-8 with iconv(3), and never guesses.
  */
+#include <sys/param.h>
+
 #include <errno.h>
 #include <iconv.h>
 #include <stdint.h>
@@ -9,6 +11,7 @@
 #include "common/decode.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 
 enum { CHUNK = 16384, FILE_MAX = 1 << 30, UTF8_MAX = 4 };
@@ -33,6 +36,13 @@ struct prefix {
 	int	next;		/* the byte after it, or EOF */
 	bool	is_ascii;
 };
+
+static void
+close_file(FILE **file)
+{
+	if (*file != NULL && *file != stdin)
+		(void)fclose(*file);
+}
 
 static int
 refuse(char *error, size_t line, const char *why)
@@ -104,8 +114,10 @@ choose_encoding(FILE *in, struct decoding *d, const char **ret, char *error)
 		d->fault = DECODE_HAS_NUL;
 	else if (mark->len == 0)
 		d->fault = p.is_ascii ? DECODE_NOT_UTF8 : DECODE_PARTLY_UTF8;
-	return refuse(error, p.line, p.next == '\0' ? "there is a NUL byte, so "
-	    "this is not UTF-8 text; save it as UTF-8" :
+	if (p.next == '\0')
+		return refuse(error, p.line, "there is a NUL byte, so this is "
+		    "not UTF-8 text; save it as UTF-8");
+	return refuse(error, p.line,
 	    "the text is not valid UTF-8; save it as UTF-8");
 }
 
@@ -174,14 +186,23 @@ convert(FILE *in, FILE *out, struct decoding *d, char *error)
 	return PO_EINVAL;
 }
 
+/* The result has its NUL once the stream is closed. */
+static int
+convert_text(char *text, size_t len, char *utf8, struct decoding *d,
+    char *error)
+{
+	SCOPED(close_file) FILE *in = fmemopen(text, len, "r");
+	SCOPED(close_file) FILE *out = fmemopen(utf8, 3 * (len + 1), "w");
+
+	if (in == NULL || out == NULL)
+		return PO_ENOMEM;
+	return convert(in, out, d, error);
+}
+
 int
 decode_text_as(char **text, size_t *len, struct decoding *d,
     char error[DECODE_ERROR_MAX])
 {
-	FILE	*in, *out;
-	char	*utf8;
-	int	 rc = PO_ENOMEM;
-
 	if (text_valid_len(*text, *len) == *len) {
 		if (strncmp(*text, "\xef\xbb\xbf", 3) == 0) {
 			*len -= 3;
@@ -190,22 +211,20 @@ decode_text_as(char **text, size_t *len, struct decoding *d,
 		return 0;
 	}
 	(void)refuse(error, 0, "out of memory");
-	if ((utf8 = mem_array(*len + 1, 3)) == NULL)
+
+	SCOPED_TEXT char *utf8 = mem_array(*len + 1, 3);
+
+	if (utf8 == NULL)
+		return PO_ENOMEM;
+
+	const int rc = convert_text(*text, *len, utf8, d, error);
+
+	if (rc != 0)
 		return rc;
-	in = fmemopen(*text, *len, "r");
-	out = fmemopen(utf8, 3 * (*len + 1), "w");
-	if (in != NULL && out != NULL)
-		rc = convert(in, out, d, error);
-	if (in != NULL)
-		(void)fclose(in);
-	if (out != NULL)
-		(void)fclose(out);
-	mem_free(rc == 0 ? *text : utf8);
-	if (rc == 0) {
-		*text = utf8;
-		*len = strlen(utf8);
-	}
-	return rc;
+	mem_free(*text);
+	*text = scope_take(&utf8);
+	*len = strlen(*text);
+	return 0;
 }
 
 int
@@ -233,43 +252,47 @@ spool(FILE *in, FILE *out, char *error)
 		    memmem(chunk, n, "\0\0\0\0\0\0\0\0", 8) != NULL)
 			break;
 	}
-	return ferror(in) || ferror(out) || fseek(out, 0, SEEK_SET) != 0 ?
-	    refuse(error, 0, strerror(errno)) : 0;
+	if (ferror(in) || ferror(out) || fseek(out, 0, SEEK_SET) != 0)
+		return refuse(error, 0, strerror(errno));
+	return 0;
 }
 
 static FILE *
 open_snapshot(const char *path, char *error)
 {
-	FILE	*in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-	FILE	*out = in != NULL ? tmpfile() : NULL;
+	SCOPED(close_file) FILE *in = stdin;
+	FILE *out = NULL;
 
+	if (strcmp(path, "-") != 0)
+		in = fopen(path, "re");
+	if (in != NULL)
+		out = tmpfile();
 	(void)refuse(error, 0, strerror(errno));
-	if (out != NULL && spool(in, out, error) != 0) {
-		(void)fclose(out);
-		out = NULL;
-	}
-	if (in != NULL && in != stdin)
-		(void)fclose(in);
-	return out;
+	if (out == NULL || spool(in, out, error) == 0)
+		return out;
+	(void)fclose(out);
+	return NULL;
 }
 
 FILE *
 decode_open_as(const char *path, struct decoding *d,
     char error[DECODE_ERROR_MAX])
 {
-	FILE	*snapshot = open_snapshot(path, error), *out;
+	SCOPED(close_file) FILE *snapshot = open_snapshot(path, error);
 
 	if (snapshot == NULL)
 		return NULL;
-	out = tmpfile();
+
+	FILE *out = tmpfile();
+
 	(void)refuse(error, 0, strerror(errno));
-	if (out != NULL && (convert(snapshot, out, d, error) != 0 ||
-	    fseek(out, 0, SEEK_SET) != 0)) {
-		(void)fclose(out);
-		out = NULL;
-	}
-	(void)fclose(snapshot);
-	return out;
+	if (out == NULL)
+		return NULL;
+	if (convert(snapshot, out, d, error) == 0 &&
+	    fseek(out, 0, SEEK_SET) == 0)
+		return out;
+	(void)fclose(out);
+	return NULL;
 }
 
 FILE *
@@ -289,8 +312,10 @@ space_len(const char *s)
 		return 0;
 	if (strncmp(s, "\u00a0", 2) == 0)
 		return 2;
-	return strncmp(s, "\u200b", 3) == 0 || strncmp(s, "\u202f", 3) == 0 ||
-	    strncmp(s, "\ufeff", 3) == 0 ? 3 : 0;
+	if (strncmp(s, "\u200b", 3) == 0 || strncmp(s, "\u202f", 3) == 0 ||
+	    strncmp(s, "\ufeff", 3) == 0)
+		return 3;
+	return 0;
 }
 
 char *
@@ -302,7 +327,7 @@ decode_trim(char *s)
 	while ((n = space_len(s)) > 0)
 		s += n;
 	end = s;
-	for (char *p = s; *p != '\0'; p += n > 0 ? n : 1)
+	for (char *p = s; *p != '\0'; p += MAX(n, 1))
 		if ((n = space_len(p)) == 0)
 			end = p + 1;
 	*end = '\0';

@@ -1,6 +1,7 @@
 /*
  * evloop.c - what the programs' event loops and listening sockets share.
  */
+#include "common/choice.h"
 #include "common/evloop.h"
 
 #include <errno.h>
@@ -35,7 +36,7 @@ evloop_accept_failed(const char *name)
 
 	if (!mono_is_before(mono_now(), quiet_until))
 		log_warn("%s: cannot accept a connection; retrying%s", name,
-		    errno == EMFILE ? " (raise the hard limit on open files to "
-		    "serve more at once)" : "");
+		    text_if(errno == EMFILE, " (raise the hard limit on open "
+		    "files to serve more at once)"));
 	quiet_until = mono_add_ms(mono_now(), QUIET_MS);
 }

@@ -3,6 +3,7 @@
  */
 #include "common/pcm.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -46,8 +47,7 @@ pcm_from_type(const char *type, struct pcm *ret)
 	static const char *const names[] = { PCM_TYPE, "audio/L16",
 	    "audio/x-pcm" };
 
-	for (size_t i = 0; type != NULL && i < sizeof(names) / sizeof(names[0]);
-	    i++)
+	for (size_t i = 0; type != NULL && i < countof(names); i++)
 		if (strcspn(type, "; \t") == strlen(names[i]) &&
 		    strncasecmp(type, names[i], strlen(names[i])) == 0) {
 			*ret = (struct pcm){ parameter(type, "rate=", 0),

@@ -5,8 +5,10 @@
  * content stay, such as S3's versionId, Google's generation and Azure's
  * snapshot.  Identities are made from the result, so a scheme must not change.
  */
+#include "common/scope.h"
 #include "common/signed_url.h"
 
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 
@@ -55,7 +57,7 @@ static const struct scheme {
 };
 
 /* How many schemes levels 1 and 2 of signed_url.sql have. */
-enum { FIRST_SCHEMES = 6, ALL_SCHEMES = sizeof(schemes) / sizeof(*schemes) };
+enum { FIRST_SCHEMES = 6, ALL_SCHEMES = countof(schemes) };
 
 /* Advances from a '?' or '&' to the next parameter; false at the end. */
 static bool
@@ -145,8 +147,9 @@ put_words(const char *parameter, size_t len, enum words words, struct buf *out)
 		link_len = strcspn(parameter, "&# \t\r\n");
 	else if (words == WORDS_ALL)
 		link_len = (size_t)(find_link_end(parameter - 1) - parameter);
-	return link_len >= len ? 0 :
-	    buf_put(out, parameter + link_len, len - link_len);
+	if (link_len >= len)
+		return 0;
+	return buf_put(out, parameter + link_len, len - link_len);
 }
 
 /* Leaves out empty if the URL is not signed. */
@@ -176,13 +179,12 @@ put_unsigned(const char *url, size_t count, enum words words, struct buf *out)
 static int
 strip(const char *json, size_t count, enum words words, struct buf *out)
 {
-	const char	*at = json, *done = json;
-	struct jtext	 string;
-	struct buf	 url, bare;
-	int		 rc = 0;
+	const char *at = json, *done = json;
+	SCOPED_BUF struct buf url = { .max = URL_MAX };
+	SCOPED_BUF struct buf bare = { .max = URL_MAX };
+	struct jtext string;
+	int rc = 0;
 
-	buf_init(&url, URL_MAX);
-	buf_init(&bare, URL_MAX);
 	while (rc == 0 && jtext_next_string(&at, &string)) {
 		if (string.len >= URL_MAX || (!jtext_starts(string,
 		    "https://") && !jtext_starts(string, "http://")))
@@ -200,8 +202,6 @@ strip(const char *json, size_t count, enum words words, struct buf *out)
 	}
 	if (rc == 0 && done != json)
 		rc = buf_puts(out, done);
-	buf_done(&url);
-	buf_done(&bare);
 	return rc != 0 ? PO_ENOMEM : done != json;
 }
 
@@ -221,7 +221,9 @@ signed_url_strip_0_15(const char *json, struct buf *out)
 {
 	const int rc = strip(json, FIRST_SCHEMES, WORDS_AFTER_SPACE, out);
 
-	return rc != 0 ? rc : strip(json, ALL_SCHEMES, WORDS_AFTER_SPACE, out);
+	if (rc != 0)
+		return rc;
+	return strip(json, ALL_SCHEMES, WORDS_AFTER_SPACE, out);
 }
 
 int
@@ -257,12 +259,11 @@ find_link(const char **at)
 static int
 put_text_unsigned(const char *text, struct buf *out)
 {
-	const char	*link = text, *done = text, *query, *end;
-	struct buf	 url, bare;
-	int		 rc = 0;
+	const char *link = text, *done = text, *query, *end;
+	SCOPED_BUF struct buf url = { .max = URL_MAX };
+	SCOPED_BUF struct buf bare = { .max = URL_MAX };
+	int rc = 0;
 
-	buf_init(&url, URL_MAX);
-	buf_init(&bare, URL_MAX);
 	for (; rc == 0 && (query = find_link(&link)) != NULL; link = end) {
 		end = find_link_end(query);
 		if (end - link >= URL_MAX - 1)
@@ -282,22 +283,18 @@ put_text_unsigned(const char *text, struct buf *out)
 	}
 	if (rc == 0 && done != text)
 		rc = buf_puts(out, done);
-	buf_done(&url);
-	buf_done(&bare);
 	return rc;
 }
 
 int
 signed_url_strip_within(const char *json, struct buf *out)
 {
-	const char	*at = json, *done = json;
-	const size_t	 cap = strlen(json) + 1;
-	struct jtext	 string;
-	struct buf	 text, bare;
-	int		 rc = 0;
+	const char *at = json, *done = json;
+	SCOPED_BUF struct buf text = { .max = strlen(json) + 1 };
+	SCOPED_BUF struct buf bare = { .max = text.max };
+	struct jtext string;
+	int rc = 0;
 
-	buf_init(&text, cap);
-	buf_init(&bare, cap);
 	while (rc == 0 && jtext_next_string(&at, &string)) {
 		if (memchr(string.at, '?', string.len) == NULL)
 			continue;
@@ -317,7 +314,5 @@ signed_url_strip_within(const char *json, struct buf *out)
 	}
 	if (rc == 0 && done != json)
 		rc = buf_puts(out, done);
-	buf_done(&text);
-	buf_done(&bare);
 	return rc != 0 ? PO_ENOMEM : done != json;
 }

@@ -11,10 +11,14 @@ enum { DAYS_TO_1970 = 719468, FRACTION_MAX = 9 };
 static bool
 matches(const char *at, const char *end, const char *pattern)
 {
-	for (; *pattern != '\0'; pattern++, at++)
-		if (at >= end || (*pattern == '0' ? *at < '0' || *at > '9' :
-		    *at != *pattern))
+	for (; *pattern != '\0'; pattern++, at++) {
+		if (at >= end)
 			return false;
+		if (*pattern == '0' && *at >= '0' && *at <= '9')
+			continue;
+		if (*at != *pattern)
+			return false;
+	}
 	return true;
 }
 
@@ -50,7 +54,8 @@ read_offset(const char *at, const char *end, struct timestamp *t)
 		t->offset_s += two_digits(next) * 60;
 		next += 2;
 	}
-	t->offset_s *= *at == '-' ? -1 : 1;
+	if (*at == '-')
+		t->offset_s = -t->offset_s;
 	return next;
 }
 

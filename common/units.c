@@ -1,6 +1,8 @@
 /*
  * units.c - parses durations and sizes.
  */
+#include <sys/param.h>
+
 #include <ctype.h>
 #include <stdckdint.h>
 #include <stdio.h>
@@ -47,9 +49,12 @@ parse_term(const char **text, const struct unit *unit, int64_t *ret)
 	for (; isdigit((unsigned char)*s) || (*s == '.' && scale == 0); s++) {
 		if (s - *text >= 18)
 			return PO_ERANGE;
-		scale = *s == '.' ? 1 : scale * 10;
-		if (*s != '.')
+		if (*s == '.') {
+			scale = 1;
+		} else {
+			scale *= 10;
 			n = n * 10 + (*s - '0');
+		}
 	}
 	s += strspn(s, " ");
 	while (isalpha((unsigned char)s[len]) && len < 16)
@@ -61,7 +66,7 @@ parse_term(const char **text, const struct unit *unit, int64_t *ret)
 		return PO_EINVAL;
 	if (ckd_mul(&n, n, unit->factor))
 		return PO_ERANGE;
-	*ret = scale > 0 ? n / scale : n;
+	*ret = n / MAX(scale, 1);
 	*text = s + len + strspn(s + len, " ");
 	return 0;
 }

@@ -10,6 +10,7 @@
 #include <ctype.h>
 #include <fnmatch.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -35,7 +36,7 @@ is_unneeded(const char *entry)
 	    "KRB5*", "OPENSSL_CONF=*", "SSL_CERT_*", "PAYONCE_LOG=*",
 	    "JOURNAL_STREAM=*", "PAYONCE_INJECT_DIR=*" };
 
-	for (size_t i = 0; i < sizeof(needed) / sizeof(*needed); i++)
+	for (size_t i = 0; i < countof(needed); i++)
 		if (fnmatch(needed[i], entry, 0) == 0)
 			return false;
 	return true;
@@ -90,7 +91,7 @@ to_file_name(char *name)
 		return;
 	for (char *p = name; *p != '\0'; p++)
 		*p = (char)tolower((unsigned char)*p);
-	for (size_t i = 0; i < sizeof(dotted) / sizeof(*dotted); i++)
+	for (size_t i = 0; i < countof(dotted); i++)
 		if (strcmp(name, dotted[i]) == 0)
 			name[strcspn(name, "_")] = '.';
 }

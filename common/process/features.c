@@ -16,6 +16,7 @@
 #include <linux/seccomp.h>
 #include <signal.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,18 +57,18 @@ lacks_proc(struct lack *ret)
 static int
 load_empty_filter(void)
 {
-	struct sock_filter	 allow = BPF_STMT(BPF_RET | BPF_K,
-				    SECCOMP_RET_ALLOW);
-	const struct sock_fprog	 filter = { .len = 1, .filter = &allow };
+	struct sock_filter allow = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
+	const struct sock_fprog filter = { .len = 1, .filter = &allow };
+	long rc;
 
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
 		return errno;
 	if (syscall(SYS_seccomp, SECCOMP_SET_MODE_STRICT, 1, NULL) == -1 &&
 	    errno == EINVAL)
-		return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0,
-		    &filter) == 0 ? 0 : errno;
-	return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0 ? 0 :
-	    errno;
+		rc = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &filter);
+	else
+		rc = prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter);
+	return rc == 0 ? 0 : errno;
 }
 
 /* A filter cannot be removed, so a child tries it. */
@@ -91,25 +92,33 @@ lacks_seccomp(struct lack *ret)
 bool
 lacks_timer(struct lack *ret)
 {
-	struct sigevent		 event = { .sigev_notify = SIGEV_SIGNAL,
-				    .sigev_signo = SIGKILL };
-	const struct itimerspec	 never = { .it_value.tv_sec = 0 };
-	const char		*call = "timer_create";
-	timer_t			 timer;
-	int			 error;
+	struct sigevent event = { .sigev_notify = SIGEV_SIGNAL,
+	    .sigev_signo = SIGKILL };
+	const struct itimerspec never = {};
+	const char *call = "timer_create";
+	timer_t timer;
+	int error = 0;
 
 	if (timer_create(CLOCK_BOOTTIME, &event, &timer) == 0) {
 		call = "timer_settime";
-		error = timer_settime(timer, 0, &never, NULL) == 0 ? 0 : errno;
+		if (timer_settime(timer, 0, &never, NULL) != 0)
+			error = errno;
 		(void)timer_delete(timer);
 	} else
 		error = errno;
-	return error != 0 && say(ret, error == EAGAIN ? "raise the limit on "
-	    "pending signals, in bash:\n    ulimit -i hard" : "allow "
-	    "timer_create and timer_settime in the seccomp profile of the "
-	    "container or service, or use a Linux kernel, such as that of WSL "
-	    "2", "%s fails (%s), and no paid request is sent without the timer "
-	    "that prevents a second purchase", call, strerror(error));
+	if (error == 0)
+		return false;
+
+	const char *next = "allow timer_create and timer_settime in the "
+	    "seccomp profile of the container or service, or use a Linux "
+	    "kernel, such as that of WSL 2";
+
+	if (error == EAGAIN)
+		next = "raise the limit on pending signals, in bash:\n"
+		    "    ulimit -i hard";
+	return say(ret, next, "%s fails (%s), and no paid request is sent "
+	    "without the timer that prevents a second purchase", call,
+	    strerror(error));
 }
 
 /* A tmpfs without a limit has no blocks. */
@@ -207,7 +216,7 @@ lacks_local_disk(const char *dir, struct lack *ret)
 
 	if (statfs(dir, &fs) != 0)
 		return false;
-	for (size_t i = 0; i < sizeof(types) / sizeof(*types); i++)
+	for (size_t i = 0; i < countof(types); i++)
 		if ((uint32_t)fs.f_type == types[i].magic)
 			return say(ret, NULL, "%s is on %s; a network file "
 			    "system may lose writes or locks, and so damage "

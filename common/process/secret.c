@@ -21,6 +21,7 @@
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/scope.h"
 
 #define SECRET_MAX	16384
 #define SECRET_RUN_S	20	/* a start may take 30 */
@@ -33,12 +34,19 @@ static int	confine_check_secret(int fd, const char *path);
 static char *
 skip_assignment(char *s)
 {
-	char *name = s + (strncmp(s, "export ", 7) == 0 ? 7 : 0);
+	char *name = s;
+
+	if (strncmp(s, "export ", 7) == 0)
+		name += 7;
+
 	size_t len = strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
 	char *sign = name + len + strspn(name + len, " \t");
 
-	return *sign == '=' && sign[1] != '=' && (memchr(name, '_', len) ||
-	    strncmp(name, "KEY=", 4) == 0) ? decode_trim(sign + 1) : s;
+	if (*sign != '=' || sign[1] == '=')
+		return s;
+	if (memchr(name, '_', len) == NULL && strncmp(name, "KEY=", 4) != 0)
+		return s;
+	return decode_trim(sign + 1);
 }
 
 /* Blanks comments as in a .env file, unless they are all that there is. */
@@ -81,8 +89,10 @@ secret_clean(char *text, size_t *len)
 	*len = n;
 	if (n == 0 || strpbrk(text, "\r\n") != NULL)
 		return "expected one line with the key";
-	return strstr(text, "\xe2\x80") != NULL ? "the key has curly quotes "
-	    "or other typographic characters" : NULL;
+	if (strstr(text, "\xe2\x80") != NULL)
+		return "the key has curly quotes or other typographic "
+		    "characters";
+	return NULL;
 }
 
 bool
@@ -98,55 +108,71 @@ secret_is_outside(const char *path)
 	    real[strlen(dir)] != '/');
 }
 
+/* Whether the machine is short of something, which is no fault of the key. */
+static bool
+is_shortage(int error)
+{
+	return error == ENFILE || error == EMFILE || error == ENOMEM ||
+	    error == EIO || error == EINTR;
+}
+
+struct secret_text {
+	char	*data;
+	size_t	 len;
+};
+
+static void
+secret_text_done(struct secret_text *text)
+{
+	mem_free_secret(text->data, text->len);
+}
+
 int
 confine_read_secret(const char *path, char **ret, size_t *ret_len)
 {
-	const char *fault = NULL;
-	char *data = NULL;
-	size_t len = 0;
-	pid_t pid = -1;
-	int fd = -1, rc = PO_EIO;
-
 	if (secret_is_outside(path)) {
 		log_warnx("secret file %s: links outside secrets_dir; point "
 		    "secrets_dir at the directory with the file", path);
 		return PO_EPERM;
 	}
-	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+
+	SCOPED_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+
 	if (fd == -1) {
-		/* a machine that is short of something: no fault of the key */
-		rc = errno == ENFILE || errno == EMFILE || errno == ENOMEM ||
-		    errno == EIO || errno == EINTR ? PO_EIO : PO_ENOENT;
+		const int rc = is_shortage(errno) ? PO_EIO : PO_ENOENT;
+
 		log_warn("secret file %s: cannot open", path);
 		return rc;
 	}
-	if ((rc = confine_check_secret(fd, path)) < 0)
-		goto out;
-	if (rc > 0 && (rc = confine_run_secret(path, &fd, &pid)) < 0)
-		goto out;
-	rc = fd_read_all(fd, SECRET_MAX, &data, &len);
+
+	SCOPED(secret_text_done) struct secret_text text = {};
+	pid_t pid = -1;
+	int rc = confine_check_secret(fd, path);
+
+	if (rc > 0)
+		rc = confine_run_secret(path, &fd, &pid);
+	if (rc < 0)
+		return rc;
+	rc = fd_read_all(fd, SECRET_MAX, &text.data, &text.len);
 	if (rc < 0)
 		log_warn("secret file %s: cannot read", path);
 	if (pid != -1 && !confine_has_run(path, pid))
-		rc = PO_EIO;
+		return PO_EIO;
 	if (rc < 0)
-		goto out;
-	if ((fault = secret_clean(data, &len)) != NULL) {
+		return rc;
+
+	const char *fault = secret_clean(text.data, &text.len);
+
+	if (fault != NULL) {
 		log_warnx("secret file %s: %s", path, fault);
-		rc = PO_EINVAL;
-		goto out;
+		return PO_EINVAL;
 	}
-	if ((*ret = mem_strndup(data, len)) == NULL) {
+	if ((*ret = mem_strndup(text.data, text.len)) == NULL) {
 		log_warn("secret file %s", path);
-		rc = PO_ENOMEM;
-		goto out;
+		return PO_ENOMEM;
 	}
-	*ret_len = len;
-	rc = 0;
-out:
-	mem_free_secret(data, len);
-	fd_close(&fd);
-	return rc;
+	*ret_len = text.len;
+	return 0;
 }
 
 /*
@@ -191,9 +217,12 @@ confine_has_run(const char *path, pid_t pid)
 		;
 	if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
 		return true;
-	log_warnx("secret program %s: it failed (%s %d)", path,
-	    WIFEXITED(status) ? "exit" : "signal", WIFEXITED(status) ?
-	    WEXITSTATUS(status) : WTERMSIG(status));
+	if (WIFEXITED(status))
+		log_warnx("secret program %s: it failed (exit %d)", path,
+		    WEXITSTATUS(status));
+	else
+		log_warnx("secret program %s: it failed (signal %d)", path,
+		    WTERMSIG(status));
 	return false;
 }
 

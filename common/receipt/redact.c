@@ -20,6 +20,7 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/receipt/receipt_file.h"
+#include "common/scope.h"
 
 enum { FILE_MAX = 128 << 20 };
 
@@ -34,7 +35,7 @@ after(const char *line, const char *end, const char *key)
 
 /* Copies *line up to the end of a member's string, which becomes value. */
 static int
-put_member(struct buf *out, const char **line, const char *end,
+erase_member(struct buf *out, const char **line, const char *end,
     const char *key, const char *value)
 {
 	const char	*at = after(*line, end, key);
@@ -69,9 +70,10 @@ put_redacted(struct buf *out, const char *text, size_t len, redact_fn *selects,
 			is_selected = selects(num_take(&task),
 			    created != NULL ? num_take(&created) : 0, arg);
 		}
-		if (is_selected && (rc = put_member(out, &line, end,
+		if (is_selected && (rc = erase_member(out, &line, end,
 		    ",\"result\":\"", "{\\\"purged\\\":true}")) == 0)
-			rc = put_member(out, &line, end, ",\"detail\":\"", "");
+			rc = erase_member(out, &line, end, ",\"detail\":\"",
+			    "");
 		if (rc == 0)
 			rc = buf_put(out, line, (size_t)(end - line));
 	}
@@ -96,33 +98,41 @@ lock_open(const char *state_dir, const char *path, int fd)
 	return rc == 0 ? PO_ENOENT : rc;
 }
 
+/* Writes the text to fd, and syncs it.  Root gives it the old file's owner. */
+static bool
+write_copy(int fd, const struct stat *old, const struct buf *text)
+{
+	if (geteuid() == 0 && fchown(fd, old->st_uid, old->st_gid) != 0)
+		return false;
+	return fd_write_all(fd, buf_head(text), buf_left(text)) == 0 &&
+	    fsync(fd) == 0;
+}
+
 /* Replaces path if it is still the file of old_fd, with old_len bytes. */
 static int
 replace(const char *state_dir, const char *path, int old_fd, size_t old_len,
     const struct buf *text)
 {
-	char		*temp = receipt_path_folder(state_dir, ".redacted");
-	struct stat	 old, now;
-	int		 fd, rc = PO_EIO;
+	SCOPED_TEXT char *temp = receipt_path_folder(state_dir, ".redacted");
 
 	if (temp == NULL)
 		return PO_ENOMEM;
-	fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
-	    0640);
-	if (fd != -1 && fstat(old_fd, &old) == 0 &&
-	    (geteuid() != 0 || fchown(fd, old.st_uid, old.st_gid) == 0) &&
-	    fd_write_all(fd, buf_head(text), buf_left(text)) == 0 &&
-	    fsync(fd) == 0) {
+
+	SCOPED_FD int fd = open(temp,
+	    O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0640);
+	struct stat old, now;
+	int rc = PO_EIO;
+
+	if (fd == -1)
+		return PO_EIO;
+	if (fstat(old_fd, &old) == 0 && write_copy(fd, &old, text)) {
 		if (lstat(path, &now) == -1 || now.st_ino != old.st_ino ||
 		    now.st_size != (off_t)old_len)
 			rc = PO_ENOENT;
 		else if (rename(temp, path) == 0)
-			rc = 0;
+			return 0;
 	}
-	if (rc != 0 && fd != -1)
-		(void)unlink(temp);
-	fd_close(&fd);
-	mem_free(temp);
+	(void)unlink(temp);
 	return rc;
 }
 
@@ -130,24 +140,24 @@ int
 receipt_redact(const char *state_dir, const char *path, redact_fn *selects,
     void *arg)
 {
-	struct buf	 out;
-	char		*text = NULL;
-	size_t		 len = 0;
-	int		 fd = -1, rc = receipt_check_lock(path, &fd);
+	SCOPED_BUF struct buf out = { .max = FILE_MAX };
+	SCOPED_TEXT char *text = NULL;
+	SCOPED_FD int fd = -1;
+	size_t len = 0;
+	int rc = receipt_check_lock(path, &fd);
 
 	if (rc == PO_EINVAL)
 		return 0;	/* not a regular file */
-	buf_init(&out, FILE_MAX);
-	if (rc == 0 || rc == PO_EBUSY)
-		rc = fd_read_all(fd, FILE_MAX, &text, &len);
-	if (rc == 0)
-		rc = put_redacted(&out, text, len, selects, arg);
-	if (rc == 0 && len > 0 &&
-	    (buf_left(&out) != len || memcmp(buf_head(&out), text, len) != 0) &&
-	    (rc = lock_open(state_dir, path, fd)) == 0)
-		rc = replace(state_dir, path, fd, len, &out);
-	fd_close(&fd);
-	buf_done(&out);
-	mem_free(text);
-	return rc;
+	if (rc != 0 && rc != PO_EBUSY)
+		return rc;
+	if ((rc = fd_read_all(fd, FILE_MAX, &text, &len)) != 0)
+		return rc;
+	if ((rc = put_redacted(&out, text, len, selects, arg)) != 0)
+		return rc;
+	if (len == 0 ||
+	    (buf_left(&out) == len && memcmp(buf_head(&out), text, len) == 0))
+		return 0;
+	if ((rc = lock_open(state_dir, path, fd)) != 0)
+		return rc;
+	return replace(state_dir, path, fd, len, &out);
 }

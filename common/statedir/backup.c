@@ -9,6 +9,8 @@
  * already.  Each copy has two bytes in work/.lock: every run that uses it holds
  * a read lock on the first, and the second is a mutex.
  */
+#include "common/choice.h"
+#include "common/scope.h"
 #include "common/statedir/backup.h"
 
 #include <sys/ioctl.h>
@@ -124,12 +126,15 @@ lock_out_purges(const struct backup *b)
 static int
 duplicate(const struct backup *b, int from, const char *path, uint64_t *room)
 {
-	struct stat	st;
-	int		to, rc;
+	struct stat st;
 
 	if (fstat(from, &st) == -1)
 		return PO_EIO;
-	to = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0);
+
+	SCOPED_FD int to = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+	    0);
+	int rc;
+
 	if (to == -1)
 		return PO_EIO;
 	if (ioctl(to, FICLONE, from) == 0)
@@ -140,47 +145,47 @@ duplicate(const struct backup *b, int from, const char *path, uint64_t *room)
 		*room -= (uint64_t)st.st_size;
 		rc = fd_copy(from, 0, st.st_size, to, b->on_busy, b->arg);
 	}
-	/* An application may read results through their group. */
 	if (rc == 0) {
+		/* An application may read results through their group. */
 		(void)!fchown(to, (uid_t)-1, st.st_gid);
-		rc = fchmod(to, st.st_mode & ACCESSPERMS) == 0 ? 0 : PO_EIO;
+		if (fchmod(to, st.st_mode & ACCESSPERMS) == 0)
+			return 0;
+		rc = PO_EIO;
 	}
-	if (rc != 0)
-		(void)unlink(path);
-	fd_close(&to);
+	(void)unlink(path);
 	return rc;
 }
 
 static int
 sync_file(const char *path)
 {
-	int	fd = open(path, READ_FLAGS), rc;
+	SCOPED_FD int fd = open(path, READ_FLAGS);
 
-	if (fd == -1)
+	if (fd == -1 || fsync(fd) != 0)
 		return PO_EIO;
-	rc = fsync(fd) == 0 ? 0 : PO_EIO;
-	fd_close(&fd);
-	return rc;
+	return 0;
 }
 
 /* Comparing the bytes is cheaper than a digest, and safer than a timestamp. */
 static bool
 is_unchanged(const struct backup *b, const struct copy *c, int copy)
 {
-	char	saved[PIECE], found[PIECE];
-	int	fd = open(c->original, READ_FLAGS);
-	bool	is_same = fd != -1;
-	ssize_t	n = 1, m;
+	SCOPED_FD int fd = open(c->original, READ_FLAGS);
 
-	for (off_t at = 0; is_same && n > 0; at += n) {
-		n = pread(copy, saved, PIECE, at);
-		m = pread(fd, found, PIECE, at);
-		is_same = n >= 0 && n == m &&
-		    memcmp(saved, found, (size_t)n) == 0;
+	if (fd == -1)
+		return false;
+	for (off_t at = 0;;) {
+		char saved[PIECE], found[PIECE];
+		const ssize_t n = pread(copy, saved, PIECE, at);
+		const ssize_t m = pread(fd, found, PIECE, at);
+
 		beat(b);
+		if (n < 0 || n != m || memcmp(saved, found, (size_t)n) != 0)
+			return false;
+		if (n == 0)
+			return true;
+		at += n;
 	}
-	fd_close(&fd);
-	return is_same;
 }
 
 /* Never writes into the damaged file, which may be linked to an output. */
@@ -214,8 +219,8 @@ replace_original(const struct backup *b, const struct copy *c, int copy)
 static int
 restore(const struct backup *b, const struct copy *c, int copy)
 {
-	char	sum[SHA256_TEXT] = NO_DIGEST;
-	int	purges, rc = 0;
+	char sum[SHA256_TEXT] = NO_DIGEST;
+	int rc = 0;
 
 	if (strcmp(c->sha256, NO_DIGEST) != 0)
 		rc = sha256_file(copy, b->on_busy, b->arg, sum);
@@ -223,17 +228,16 @@ restore(const struct backup *b, const struct copy *c, int copy)
 		return rc;
 	if (strcmp(sum, c->sha256) != 0)
 		return PO_EINVAL;
-	purges = lock_out_purges(b);
+
+	[[maybe_unused]] SCOPED_FD int purges = lock_out_purges(b);
+
 	if (access(c->path, F_OK) == -1)
-		rc = errno == ENOENT ? PO_ENOENT : PO_EIO;
-	if (rc == 0)
-		rc = replace_original(b, c, copy);
-	if (rc == 0)
-		rc = sync_file(c->original);
-	if (rc == 0)
-		rc = fd_sync_dir(c->dir);
-	fd_close(&purges);
-	return rc;
+		return errno == ENOENT ? PO_ENOENT : PO_EIO;
+	if ((rc = replace_original(b, c, copy)) != 0)
+		return rc;
+	if ((rc = sync_file(c->original)) != 0)
+		return rc;
+	return fd_sync_dir(c->dir);
 }
 
 /* Returns false if the copy must stay for another try. */
@@ -266,9 +270,7 @@ restore_and_warn(const struct backup *b, const struct copy *c, int copy)
 static void
 settle(const struct backup *b, const struct copy *c)
 {
-	struct stat	st;
-	bool		is_settled = true;
-	int		copy;
+	struct stat st;
 
 	if (lstat(c->path, &st) == -1)
 		return;
@@ -276,37 +278,43 @@ settle(const struct backup *b, const struct copy *c)
 		(void)unlink(c->path);
 		return;
 	}
-	copy = open(c->path, READ_FLAGS);
+
+	SCOPED_FD int copy = open(c->path, READ_FLAGS);
+
 	if (copy == -1)
 		return;
-	if (!is_unchanged(b, c, copy))
-		is_settled = restore_and_warn(b, c, copy);
-	if (is_settled && !has_other_users(b, c))
+	if (!is_unchanged(b, c, copy) && !restore_and_warn(b, c, copy))
+		return;
+	if (!has_other_users(b, c))
 		(void)unlink(c->path);
-	fd_close(&copy);
 }
 
 /* Needs the mutex.  A missing original is left for the program to report. */
 static void
 save(struct backup *b, const struct copy *c)
 {
-	int	from = open(c->original, READ_FLAGS), rc = PO_EIO;
+	SCOPED_FD int from = open(c->original, READ_FLAGS);
+	int rc = PO_EIO;
 
 	if (from == -1 && errno == ENOENT)
 		return;
 	if (from != -1)
 		rc = duplicate(b, from, c->path, &b->room);
-	fd_close(&from);
 	/* Without a digest, damage from a power failure would not show. */
 	if (rc == 0 && strcmp(c->sha256, NO_DIGEST) == 0)
 		rc = sync_file(c->path);
-	if (rc != 0)
+	if (rc != 0) {
+		const char *why = po_strerrno(rc);
+
+		if (rc == PO_ERANGE)
+			why = "the copies would take over a quarter of the "
+			    "free space";
 		log_warnx("task=%llu runs without a copy of the paid file %s: "
-		    "%s", (unsigned long long)b->task, c->original,
-		    rc == PO_ERANGE ? "the copies would take over a quarter of "
-		    "the free space" : po_strerrno(rc));
+		    "%s", (unsigned long long)b->task, c->original, why);
+		return;
+	}
 	/* A purge that ran meanwhile may have missed the new copy. */
-	else if (access(c->dir, F_OK) == -1 && errno == ENOENT)
+	if (access(c->dir, F_OK) == -1 && errno == ENOENT)
 		(void)unlink(c->path);
 }
 
@@ -343,7 +351,7 @@ backup_add(struct backup *b, const char *name, const char *sha256)
 		return PO_ENOMEM;
 	b->names = names;
 	names[b->count] = mem_printf("%.*s@%s@%s", (int)len, name,
-	    sha256 != NULL ? sha256 : NO_DIGEST, name + len + 1);
+	    text_or(sha256, NO_DIGEST), name + len + 1);
 	if (names[b->count] == NULL)
 		return PO_ENOMEM;
 	b->count++;

@@ -37,12 +37,15 @@ disk_measure(const char *dir, struct disk_use *ret)
 	const FTSENT	*e;
 	struct statvfs	 fs;
 
-	ret->bytes = tree != NULL ? 0 : -1;
-	while (tree != NULL && (e = fts_read(tree)) != NULL)
-		if (e->fts_info == FTS_F || e->fts_info == FTS_D)
-			ret->bytes += e->fts_statp->st_blocks * BLOCK_BYTES;
-	if (tree != NULL)
+	ret->bytes = ret->free_bytes = -1;
+	if (tree != NULL) {
+		ret->bytes = 0;
+		while ((e = fts_read(tree)) != NULL)
+			if (e->fts_info == FTS_F || e->fts_info == FTS_D)
+				ret->bytes += e->fts_statp->st_blocks *
+				    BLOCK_BYTES;
 		(void)fts_close(tree);
-	ret->free_bytes = statvfs(dir, &fs) == 0 ?
-	    (int64_t)(fs.f_bavail * fs.f_frsize) : -1;
+	}
+	if (statvfs(dir, &fs) == 0)
+		ret->free_bytes = (int64_t)(fs.f_bavail * fs.f_frsize);
 }

@@ -5,6 +5,7 @@
  * number.  Another installation's database would take the receipts for its own
  * lost orders, and have the files renamed or purged.
  */
+#include "common/scope.h"
 #include "common/statedir/installation.h"
 
 #include <stdio.h>
@@ -29,15 +30,14 @@ installation_parse(const char *text, char id[INSTALLATION_ID_SIZE])
 const char *
 installation_read(const char *state_dir, char id[INSTALLATION_ID_SIZE])
 {
-	char	*path = mem_printf("%s/" FILE_NAME, state_dir), *text = NULL;
+	SCOPED_TEXT char *path = mem_printf("%s/" FILE_NAME, state_dir);
+	SCOPED_TEXT char *text = NULL;
 
 	id[0] = '\0';
-	if (path != NULL &&
-	    fd_read_file(path, INSTALLATION_ID_SIZE, &text, NULL) == 0)
-		(void)installation_parse(text, id);
-	mem_free(text);
-	mem_free(path);
-	return id[0] != '\0' ? id : NULL;
+	if (path == NULL ||
+	    fd_read_file(path, INSTALLATION_ID_SIZE, &text, NULL) != 0)
+		return NULL;
+	return installation_parse(text, id);
 }
 
 void

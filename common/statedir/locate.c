@@ -1,10 +1,13 @@
 /*
  * locate.c - see locate.h.
  */
+#include "common/jout.h"
+#include "common/scope.h"
 #include "common/statedir/locate.h"
 
 #include <ctype.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -39,7 +42,9 @@ locate_artifact(const char *path)
 {
 	if (path != NULL)
 		path = find_task_dir(path, path + strlen(path));
-	return path != NULL && strstr(path, "/../") == NULL ? path : NULL;
+	if (path == NULL || strstr(path, "/../") != NULL)
+		return NULL;
+	return path;
 }
 
 /* The state directory's own path may have a part like "/artifacts/1.0/". */
@@ -85,63 +90,56 @@ locate_here(const char *state_dir, const char *path)
 char *
 locate_existing(const char *state_dir, const char *path)
 {
-	char	*here = locate_here(state_dir, path);
+	SCOPED_TEXT char *here = locate_here(state_dir, path);
 
 	if (here == NULL || strcmp(here, path) == 0 || access(here, F_OK) == 0)
-		return here;
-	mem_free(here);
+		return scope_take(&here);
 	return mem_strdup(path);
 }
 
 /* from and to are JSON strings without their opening quotes. */
-static int
+static void
 put_replaced(const char *json, const char *from, const char *to,
     struct buf *out)
 {
-	const size_t	 len = strlen(from);
-	const char	*at = json, *done = json, *path;
-	struct jtext	 s;
-	int		 rc = 0;
+	const size_t len = strlen(from);
+	const char *done = json;
+	struct jtext s;
 
-	while (rc == 0 && jtext_next_string(&at, &s)) {
-		path = s.at + 1;
+	for (const char *at = json; jtext_next_string(&at, &s);) {
+		const char *path = s.at + 1;
+
 		/* A text that only looks like a mark begins with an escape. */
 		if (strncmp(path, "payonce-", 8) == 0)
 			path += strcspn(path, ":\"") + 1;
 		if ((size_t)(s.at + s.len - path) != len ||
 		    memcmp(path, from, len) != 0)
 			continue;
-		rc = buf_printf(out, "%.*s%s", (int)(path - done), done, to);
+		buf_printf(out, "%.*s%s", (int)(path - done), done, to);
 		done = path + len;
 	}
-	return rc != 0 ? rc : buf_puts(out, done);
+	buf_puts(out, done);
 }
 
 int
 locate_replace(char **json, const char *from, const char *to)
 {
-	struct buf	 old, new, out;
-	int		 rc;
+	SCOPED_BUF struct buf old = { .max = JSON_MAX };
+	SCOPED_BUF struct buf new = { .max = JSON_MAX };
+	SCOPED_BUF struct buf out = { .max = JSON_MAX };
 
 	if (strcmp(from, to) == 0)
 		return 0;
-	buf_init(&old, JSON_MAX);
-	buf_init(&new, JSON_MAX);
-	buf_init(&out, JSON_MAX);
-	rc = text_put_json(&old, from, strlen(from));
-	if (rc == 0)
-		rc = text_put_json(&new, to, strlen(to));
-	if (rc == 0)
-		rc = put_replaced(*json, buf_text(&old) + 1, buf_text(&new) + 1,
-		    &out);
-	if (rc == 0) {
-		mem_free(*json);
-		*json = buf_steal(&out, NULL);
-	}
-	buf_done(&old);
-	buf_done(&new);
-	buf_done(&out);
-	return rc != 0 ? PO_ENOMEM : 0;
+	jout_string(&old, NULL, from);
+	jout_string(&new, NULL, to);
+	if (buf_status(&old) != 0 || buf_status(&new) != 0)
+		return PO_ENOMEM;
+	put_replaced(*json, buf_text(&old) + 1, buf_text(&new) + 1, &out);
+	if (buf_status(&out) != 0)
+		return PO_ENOMEM;
+	mem_free(*json);
+	*json = buf_steal(&out, NULL);
+	return 0;
 }
 
 /* The string has a path after the prefix, or else nothing is done. */
@@ -149,19 +147,19 @@ static int
 locate_string(const char *state_dir, struct jtext string, const char *prefix,
     char **json)
 {
-	char	*text, *here;
-	int	 rc = PO_ENOMEM;
+	SCOPED_TEXT char *text = NULL;
 
 	if (!jtext_starts(string, prefix))
 		return 0;
 	if (jtext_dup_text(string, &text) != 0)
 		return PO_ENOMEM;
-	here = locate_existing(state_dir, text + strlen(prefix));
-	if (here != NULL)
-		rc = locate_replace(json, text + strlen(prefix), here);
-	mem_free(here);
-	mem_free(text);
-	return rc;
+
+	const char *path = text + strlen(prefix);
+	SCOPED_TEXT char *here = locate_existing(state_dir, path);
+
+	if (here == NULL)
+		return PO_ENOMEM;
+	return locate_replace(json, path, here);
 }
 
 int
@@ -228,18 +226,19 @@ locate_command(void)
 {
 	/* from a build tree, from sbin, and from libexec */
 	static const char *const places[] = { "", "../bin/", "../../bin/" };
-	char	 own[PATH_MAX] = "", *slash, *path;
-	size_t	 i;
+	char own[PATH_MAX] = "";
 
-	if (readlink("/proc/self/exe", own, sizeof(own) - 1) <= 0 ||
-	    (slash = strrchr(own, '/')) == NULL)
+	if (readlink("/proc/self/exe", own, sizeof(own) - 1) <= 0)
 		return NULL;
-	for (i = 0; i < sizeof(places) / sizeof(*places); i++) {
-		path = mem_printf("%.*s/%spayonce", (int)(slash - own), own,
-		    places[i]);
+
+	const char *slash = strrchr(own, '/');
+
+	for (size_t i = 0; slash != NULL && i < countof(places); i++) {
+		SCOPED_TEXT char *path = mem_printf("%.*s/%spayonce",
+		    (int)(slash - own), own, places[i]);
+
 		if (path != NULL && access(path, X_OK) == 0)
-			return path;
-		mem_free(path);
+			return scope_take(&path);
 	}
 	return NULL;
 }

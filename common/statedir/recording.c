@@ -1,6 +1,9 @@
 /*
  * recording.c - writes and reads recorded responses; see recording.h.
  */
+#include "common/choice.h"
+#include "common/scope.h"
+#include "common/text.h"
 #include "common/statedir/recording.h"
 
 #include <sys/stat.h>
@@ -8,6 +11,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -42,74 +46,76 @@ recording_archive_dir(const char *state_dir, uint64_t task)
 static char *
 archived_path(const char *state_dir, uint64_t task, uint64_t attempt)
 {
-	char	*dir = recording_archive_dir(state_dir, task);
-	char	*path = dir == NULL ? NULL : mem_printf("%s/%llu.%llu"
-		    RECORDING_SUFFIX, dir, (unsigned long long)task,
-		    (unsigned long long)attempt);
+	SCOPED_TEXT char *dir = recording_archive_dir(state_dir, task);
 
-	mem_free(dir);
-	return path;
+	if (dir == NULL)
+		return NULL;
+	return mem_printf("%s/%llu.%llu" RECORDING_SUFFIX, dir,
+	    (unsigned long long)task, (unsigned long long)attempt);
 }
 
 char *
 recording_find(const char *state_dir, uint64_t task, uint64_t attempt)
 {
-	char	*path = recording_path(state_dir, task, attempt), *moved;
+	SCOPED_TEXT char *path = recording_path(state_dir, task, attempt);
 
 	if (path == NULL || access(path, F_OK) == 0)
-		return path;
-	moved = archived_path(state_dir, task, attempt);
-	if (moved != NULL && access(moved, F_OK) == 0) {
-		mem_free(path);
-		return moved;
-	}
-	mem_free(moved);
-	return path;
+		return scope_take(&path);
+
+	SCOPED_TEXT char *moved = archived_path(state_dir, task, attempt);
+
+	if (moved != NULL && access(moved, F_OK) == 0)
+		return scope_take(&moved);
+	return scope_take(&path);
 }
 
 int
 recording_open(const char *state_dir, uint64_t task, uint64_t attempt)
 {
-	char	*path = recording_path(state_dir, task, attempt);
-	int	 fd = path != NULL ? open(path, READING) : -1;
+	SCOPED_TEXT char *path = recording_path(state_dir, task, attempt);
 
-	if (fd == -1 && errno == ENOENT) {
-		mem_free(path);
-		if ((path = archived_path(state_dir, task, attempt)) != NULL)
-			fd = open(path, READING);
-	}
-	mem_free(path);
-	return fd;
+	if (path == NULL)
+		return -1;
+
+	const int fd = open(path, READING);
+
+	if (fd != -1 || errno != ENOENT)
+		return fd;
+
+	SCOPED_TEXT char *moved = archived_path(state_dir, task, attempt);
+
+	if (moved == NULL)
+		return -1;
+	return open(moved, READING);
 }
 
 /* A stream that is merely silent stays where its readers hear of new bytes. */
 static bool
 is_due(int dir, const char *name)
 {
-	struct recording_info	 info;
-	struct stat		 st;
-	bool			 has_ended;
-	int			 fd;
+	struct recording_info info;
+	struct stat st;
 
 	if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == -1 ||
-	    !S_ISREG(st.st_mode) || time(NULL) - st.st_mtime < ENDED_S ||
-	    (fd = openat(dir, name, READING)) == -1)
+	    !S_ISREG(st.st_mode) || time(NULL) - st.st_mtime < ENDED_S)
 		return false;
-	has_ended = recording_read(fd, &info) && info.state > RECORDING_LIVE;
-	fd_close(&fd);
-	return has_ended || time(NULL) - st.st_mtime > ABANDONED_S;
+
+	SCOPED_FD int fd = openat(dir, name, READING);
+
+	if (fd == -1)
+		return false;
+	if (recording_read(fd, &info) && info.state > RECORDING_LIVE)
+		return true;
+	return time(NULL) - st.st_mtime > ABANDONED_S;
 }
 
 static bool
 has_credential(int dir, const char *name)
 {
-	struct recording_info	 info;
-	int			 fd = openat(dir, name, READING);
-	const bool		 has = fd != -1 && recording_read(fd, &info) &&
-				    info.has_credential;
+	SCOPED_FD int fd = openat(dir, name, READING);
+	struct recording_info info;
 
-	fd_close(&fd);
-	return has;
+	return fd != -1 && recording_read(fd, &info) && info.has_credential;
 }
 
 static bool
@@ -122,47 +128,56 @@ remove_credential(const char *state_dir, int from, const char *name)
 	return true;
 }
 
+static bool
+move_to_archive(const char *state_dir, int from, const char *name)
+{
+	const char *at = name;
+	SCOPED_TEXT char *dir = recording_archive_dir(state_dir,
+	    (uint64_t)num_take(&at));
+
+	if (dir == NULL)
+		return false;
+
+	SCOPED_TEXT char *path = mem_printf("%s/%s", dir, name);
+
+	if (path == NULL || fd_mkdir_p(dir, 0750) != 0)
+		return false;
+	/* A purge may remove the file, or the directory while it is empty. */
+	return renameat(from, name, AT_FDCWD, path) == 0 || errno == ENOENT;
+}
+
 /* False after an error, which the other files would have too. */
 static bool
 archive_entry(const char *state_dir, int from, const char *name)
 {
-	const char	*at = name;
-	char		*dir, *path;
-	bool		 is_ok;
-
 	if (!is_due(from, name))
 		return true;
 	if (has_credential(from, name))
 		return remove_credential(state_dir, from, name);
-	dir = recording_archive_dir(state_dir, (uint64_t)num_take(&at));
-	path = dir != NULL ? mem_printf("%s/%s", dir, name) : NULL;
-	/* A purge may remove the file, or the directory while it is empty. */
-	is_ok = path != NULL && fd_mkdir_p(dir, 0750) == 0 &&
-	    (renameat(from, name, AT_FDCWD, path) == 0 || errno == ENOENT);
-	if (!is_ok)
-		log_warn("cannot archive the recording %s", name);
-	mem_free(path);
-	mem_free(dir);
-	return is_ok;
+	if (move_to_archive(state_dir, from, name))
+		return true;
+	log_warn("cannot archive the recording %s", name);
+	return false;
 }
 
 /* Visits the recordings that are not archived, until visit returns false. */
 static void
 walk(const char *state_dir, bool (*visit)(const char *, int, const char *))
 {
-	char			*path = mem_printf("%s/artifacts", state_dir);
-	DIR			*dir = path != NULL ? opendir(path) : NULL;
-	const struct dirent	*e;
-	const char		*dot;
+	SCOPED_TEXT char *path = mem_printf("%s/artifacts", state_dir);
 
-	while (dir != NULL && (e = readdir(dir)) != NULL)
-		if ((dot = strrchr(e->d_name, '.')) != NULL &&
-		    strcmp(dot, RECORDING_SUFFIX) == 0 &&
+	if (path == NULL)
+		return;
+
+	DIR *dir = opendir(path);
+
+	if (dir == NULL)
+		return;
+	for (const struct dirent *e; (e = readdir(dir)) != NULL;)
+		if (text_is_same(strrchr(e->d_name, '.'), RECORDING_SUFFIX) &&
 		    !visit(state_dir, dirfd(dir), e->d_name))
 			break;
-	if (dir != NULL)
-		(void)closedir(dir);
-	mem_free(path);
+	(void)closedir(dir);
 }
 
 void
@@ -291,7 +306,7 @@ recording_publish(struct recording *r, enum recording_state state)
 		    "%lld%s", (int)state, r->info.status,
 		    (long long)r->info.body_at, (long long)r->info.size,
 		    r->info.token, r->info.object, (long long)r->info.stop_at,
-		    r->info.has_credential ? " " CREDENTIAL : "");
+		    text_if(r->info.has_credential, " " CREDENTIAL));
 		memset(line + n, ' ', sizeof(line) - (size_t)n);
 		line[sizeof(line) - 1] = '\n';
 		if (pwrite(r->fd, line, sizeof(line), 0) != sizeof(line))
@@ -315,14 +330,13 @@ recording_read(int fd, struct recording_info *ret)
 	char	 line[RECORDING_LINE + 1] = "", again[RECORDING_LINE];
 	char	*words[8], *rest = line;
 	int64_t	 state, status;
-	size_t	 i;
 
 	/* A read is not atomic against a write, so it is done twice. */
 	if (pread(fd, line, RECORDING_LINE, 0) != RECORDING_LINE ||
 	    pread(fd, again, RECORDING_LINE, 0) != RECORDING_LINE ||
 	    memcmp(line, again, RECORDING_LINE) != 0)
 		return false;
-	for (i = 0; i < sizeof(words) / sizeof(*words); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		if ((words[i] = strsep(&rest, " ")) == NULL)
 			return false;
 	if (strcmp(words[0], MAGIC) != 0 ||

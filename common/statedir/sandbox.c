@@ -1,6 +1,7 @@
 /*
  * sandbox.c - reads the files that mark a sandbox; see sandbox.h.
  */
+#include "common/scope.h"
 #include "common/statedir/sandbox.h"
 
 #include <limits.h>
@@ -18,8 +19,9 @@ enum { KEY_MAX = 256 };
 int
 sandbox_mock_port(const char *state_dir)
 {
-	char	 path[PATH_MAX], *text = NULL;
-	int64_t	 port = -1;
+	SCOPED_TEXT char *text = NULL;
+	char path[PATH_MAX];
+	int64_t port;
 
 	(void)snprintf(path, sizeof(path), "%s/../" SANDBOX_PORT, state_dir);
 	if (access(path, F_OK) != 0)
@@ -28,8 +30,7 @@ sandbox_mock_port(const char *state_dir)
 		return -1;
 	text[strcspn(text, "\n")] = '\0';
 	if (num_parse_i64(text, 1, 65535, &port) != 0)
-		port = -1;
-	mem_free(text);
+		return -1;
 	return (int)port;
 }
 
@@ -46,16 +47,16 @@ sandbox_takes_any_key(const char *secrets_dir)
 char *
 sandbox_read_key(const char *secrets_dir)
 {
-	char	 path[PATH_MAX], *key = NULL;
+	SCOPED_TEXT char *key = NULL;
+	char path[PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/" SANDBOX_KEY_NAME, secrets_dir);
 	if (fd_read_file(path, KEY_MAX, &key, NULL) != 0)
 		return NULL;
 	key[strcspn(key, "\n")] = '\0';
-	if (key[0] != '\0')
-		return key;
-	mem_free(key);
-	return NULL;
+	if (key[0] == '\0')
+		return NULL;
+	return scope_take(&key);
 }
 
 bool

@@ -1,6 +1,8 @@
 /*
  * sweep.c - removes this host's copies of purged tasks.
  */
+#include "common/choice.h"
+#include "common/scope.h"
 #include "common/statedir/sweep.h"
 
 #include <sys/file.h>
@@ -56,7 +58,7 @@ static void
 fail(struct sweep *s, const char *path)
 {
 	if (!s->has_failed)
-		log_warn("cannot purge %s", path != NULL ? path : s->state_dir);
+		log_warn("cannot purge %s", text_or(path, s->state_dir));
 	s->has_failed = true;
 }
 
@@ -65,25 +67,34 @@ static void
 scan(struct sweep *s, const char *parent, const char *name,
     void (*fn)(struct sweep *, const char *))
 {
-	char		*path, *top = mem_printf("%s/%s", parent, name);
-	DIR		*dir = top != NULL ? opendir(top) : NULL;
-	struct dirent	*e;
+	SCOPED_TEXT char *top = mem_printf("%s/%s", parent, name);
 
-	while (dir != NULL && (errno = 0, e = readdir(dir)) != NULL) {
+	if (top == NULL) {
+		fail(s, NULL);
+		return;
+	}
+
+	DIR *dir = opendir(top);
+
+	if (dir == NULL) {
+		if (errno != ENOENT && errno != ENOTDIR)
+			fail(s, top);
+		return;
+	}
+	for (const struct dirent *e; (errno = 0, e = readdir(dir)) != NULL;) {
 		if (e->d_name[0] == '.')
 			continue;
-		if ((path = mem_printf("%s/%s", top, e->d_name)) == NULL)
+
+		SCOPED_TEXT char *path = mem_printf("%s/%s", top, e->d_name);
+
+		if (path == NULL)
 			fail(s, top);
 		else
 			fn(s, path);
-		mem_free(path);
 	}
-	if (dir != NULL ? errno != 0 || fsync(dirfd(dir)) == -1 :
-	    top == NULL || (errno != ENOENT && errno != ENOTDIR))
+	if (errno != 0 || fsync(dirfd(dir)) == -1)
 		fail(s, top);
-	if (dir != NULL)
-		(void)closedir(dir);
-	mem_free(top);
+	(void)closedir(dir);
 }
 
 /* The names of all files and directories of a task begin with "TASK.". */
@@ -154,15 +165,27 @@ sweep_all(struct sweep *s)
 	scan(s, s->state_dir, "receipts", redact_folder);
 }
 
+/* Sweeps under a lock on the receipts' directory, if that exists. */
+static void
+sweep_locked(struct sweep *s, const char *lock)
+{
+	SCOPED_FD int fd = open(lock, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if ((fd == -1 && errno != ENOENT) ||
+	    (fd != -1 && flock(fd, LOCK_EX) == -1))
+		fail(s, lock);
+	else
+		sweep_all(s);
+}
+
 int
 sweep_host(const char *state_dir, const char *pending)
 {
-	struct sweep	 s = { .state_dir = state_dir };
-	char		*lock = mem_printf("%s/receipts", state_dir);
-	size_t		 i, blanks = 0;
-	int		 fd = -1;
+	struct sweep s = { .state_dir = state_dir };
+	SCOPED_TEXT char *lock = mem_printf("%s/receipts", state_dir);
+	size_t blanks = 0;
 
-	for (i = 0; pending[i] != '\0'; i++)
+	for (size_t i = 0; pending[i] != '\0'; i++)
 		blanks += pending[i] == ' ';
 	s.tasks = mem_array(blanks / 2 + 1, sizeof(*s.tasks));
 	(void)num_take(&pending);
@@ -170,15 +193,10 @@ sweep_host(const char *state_dir, const char *pending)
 		s.tasks[s.count].task = num_take(&pending);
 		s.tasks[s.count].created_us = num_take(&pending);
 	}
-	if (lock != NULL)
-		fd = open(lock, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (s.tasks == NULL || lock == NULL ||
-	    (fd == -1 ? errno != ENOENT : flock(fd, LOCK_EX) == -1))
+	if (s.tasks == NULL || lock == NULL)
 		fail(&s, lock);
 	else
-		sweep_all(&s);
-	fd_close(&fd);
-	mem_free(lock);
+		sweep_locked(&s, lock);
 	mem_free(s.tasks);
 	if (s.has_failed)
 		return SWEEP_FAILED;
