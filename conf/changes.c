@@ -8,8 +8,10 @@
 
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "conf/parse.h"
 
 enum { VALUE_MAX = 4 << 20 };
@@ -32,31 +34,26 @@ static int	list_options(cfg_t *, const char *prefix, struct desc *);
 static int
 list_value(cfg_opt_t *opt, const char *prefix, struct desc *d)
 {
-	const bool	 is_list = (opt->flags & CFGF_LIST) != 0;
-	char		*key = mem_printf("%s%s", prefix, opt->name);
-	struct buf	 b;
-	int		 rc;
+	const bool is_list = (opt->flags & CFGF_LIST) != 0;
+	SCOPED_TEXT char *key = mem_printf("%s%s", prefix, opt->name);
+	SCOPED_BUF struct buf b = { .max = VALUE_MAX };
 
-	buf_init(&b, VALUE_MAX);
-	rc = key != NULL ? buf_puts(&b, is_list ? "{" : "") : PO_ENOMEM;
-	for (unsigned int i = 0; rc == 0 && i < cfg_opt_size(opt); i++)
-		rc = buf_printf(&b, "%s%s", i > 0 ? ", " : "",
+	buf_puts(&b, text_if(is_list, "{"));
+	for (unsigned int i = 0; i < cfg_opt_size(opt); i++)
+		buf_printf(&b, "%s%s", text_if(i > 0, ", "),
 		    cfg_opt_getnstr(opt, i));
-	if (rc == 0 && (rc = buf_puts(&b, is_list ? "}" : "")) == 0)
-		rc = desc_set(d, key, (const char *[]){ buf_text(&b) }, 1, NULL,
-		    0);
-	buf_done(&b);
-	mem_free(key);
-	return rc;
+	buf_puts(&b, text_if(is_list, "}"));
+	if (key == NULL || buf_status(&b) != 0)
+		return PO_ENOMEM;
+	return desc_set(d, key, (const char *[]){ buf_text(&b) }, 1, NULL, 0);
 }
 
 /* A section is an item without values.  A kind goes by its name alone. */
 static int
 list_section(cfg_t *sec, const char *outer, struct desc *d)
 {
-	const char	*title = cfg_title(sec);
-	char		*prefix;
-	int		 rc = PO_ENOMEM;
+	const char *title = cfg_title(sec);
+	SCOPED_TEXT char *prefix = NULL;
 
 	if (title == NULL)
 		prefix = mem_printf("%s%s: ", outer, sec->name);
@@ -64,11 +61,14 @@ list_section(cfg_t *sec, const char *outer, struct desc *d)
 		prefix = mem_printf("%s: ", title);
 	else
 		prefix = mem_printf("%s %s: ", sec->name, title);
-	if (prefix != NULL &&
-	    (rc = desc_set(d, prefix, &title, 0, NULL, 0)) == 0)
-		rc = list_options(sec, prefix, d);
-	mem_free(prefix);
-	return rc;
+	if (prefix == NULL)
+		return PO_ENOMEM;
+
+	const int rc = desc_set(d, prefix, &title, 0, NULL, 0);
+
+	if (rc != 0)
+		return rc;
+	return list_options(sec, prefix, d);
 }
 
 /* Providers are compared after their files and sections have been merged. */
@@ -93,7 +93,9 @@ changes_list_settings(const struct parse *p, struct desc **ret)
 {
 	const int	 rc = desc_new("settings", ret);
 
-	return rc == 0 ? list_options(p->cfg, "", *ret) : rc;
+	if (rc != 0)
+		return rc;
+	return list_options(p->cfg, "", *ret);
 }
 
 static bool
@@ -139,6 +141,12 @@ is_public(const char *key)
 	return false;
 }
 
+static const char *
+value_of(const struct desc_item *item)
+{
+	return item != NULL ? item->values[0] : "(unset)";
+}
+
 void
 changes_put_settings(const struct desc *old, const struct desc *next,
     struct buf *out)
@@ -149,16 +157,17 @@ changes_put_settings(const struct desc *old, const struct desc *next,
 	while ((item = next_change(old, next, &at)) != NULL) {
 		const struct desc_item	*from = desc_find(old, item->key);
 		const struct desc_item	*to = desc_find(next, item->key);
+		const char *blank = text_if(item->nvalues > 0, " ");
 
 		if (item->nvalues > 0 && is_public(item->key))
-			(void)buf_printf(out, "%s %.200s -> %.200s\n",
-			    item->key,
-			    from != NULL ? from->values[0] : "(unset)",
-			    to != NULL ? to->values[0] : "(unset)");
+			buf_printf(out, "%s %.200s -> %.200s\n", item->key,
+			    value_of(from), value_of(to));
+		else if (from == NULL)
+			buf_printf(out, "%s%sadded\n", item->key, blank);
+		else if (to == NULL)
+			buf_printf(out, "%s%sremoved\n", item->key, blank);
 		else
-			(void)buf_printf(out, "%s%s%s\n", item->key,
-			    item->nvalues > 0 ? " " : "", from == NULL ?
-			    "added" : to == NULL ? "removed" : "changed");
+			buf_printf(out, "%s%schanged\n", item->key, blank);
 	}
 }
 
@@ -171,7 +180,7 @@ put_provider(const struct desc *old, const struct desc *next, struct buf *out)
 	while ((item = next_change(old, next, &at)) != NULL) {
 		if (count++ == 0)
 			(void)buf_printf(out, "provider %s:", next->name);
-		(void)buf_printf(out, "%s %s", count > 1 ? "," : "",
+		(void)buf_printf(out, "%s %s", text_if(count > 1, ","),
 		    strcmp(item->key, "cost.imported") == 0 ? "prices" :
 		    item->key);
 	}

@@ -3,8 +3,10 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "conf/parse.h"
@@ -14,11 +16,14 @@ enum { KINDS_MAX = 1 << 20 };
 static char *
 copy(struct parse *p, const char *text)
 {
-	char *s = text != NULL ? mem_strdup(text) : NULL;
+	if (text == NULL)
+		return NULL;
+
+	char *s = mem_strdup(text);
 
 	if (s != NULL)
 		text_clean(s, strlen(s));
-	else if (text != NULL)
+	else
 		p->problems->rc = PO_ENOMEM;
 	return s;
 }
@@ -27,7 +32,7 @@ static void
 read_public_url(struct parse *p, cfg_t *sec, char **ret)
 {
 	char *url = *ret = copy(p, parse_text(sec, "public_url"));
-	size_t len = url != NULL ? strlen(url) : 0;
+	size_t len = strlen(text_or_empty(url));
 
 	while (len > 0 && url[len - 1] == '/')
 		url[--len] = '\0';
@@ -42,8 +47,7 @@ read_public_url(struct parse *p, cfg_t *sec, char **ret)
 static void
 read_client(struct parse *p, cfg_t *sec, struct conf_client *c)
 {
-	struct buf kinds;
-	unsigned int i = 0;
+	SCOPED_BUF struct buf kinds = { .max = KINDS_MAX };
 
 	c->name = copy(p, cfg_title(sec));
 	c->customer = copy(p, parse_text(sec, "customer"));
@@ -52,12 +56,11 @@ read_client(struct parse *p, cfg_t *sec, struct conf_client *c)
 	read_money(p, sec, "max_limit", &c->max_limit);
 	if ((cfg_getopt(sec, "kinds")->flags & CFGF_MODIFIED) == 0)
 		return;
-	buf_init(&kinds, KINDS_MAX);
-	for (i = 0; i < cfg_size(sec, "kinds"); i++)
-		if (buf_printf(&kinds, "%s ", cfg_getnstr(sec, "kinds", i)) < 0)
-			p->problems->rc = PO_ENOMEM;
+	for (unsigned int i = 0; i < cfg_size(sec, "kinds"); i++)
+		buf_printf(&kinds, "%s ", cfg_getnstr(sec, "kinds", i));
+	if (buf_status(&kinds) != 0)
+		p->problems->rc = PO_ENOMEM;
 	c->kinds = copy(p, buf_text(&kinds));
-	buf_done(&kinds);
 }
 
 void
@@ -107,19 +110,20 @@ find_or_add(struct conf *conf, const char *name)
 {
 	struct conf_client *c = (struct conf_client *)conf_find_client(conf,
 	    name);
-	char *copied = NULL;
 
 	if (c != NULL)
 		return c;
-	if ((copied = mem_strdup(name)) == NULL ||
-	    (c = mem_grow(conf->clients, conf->nclients + 1,
-	    sizeof(*c))) == NULL) {
-		mem_free(copied);
+
+	SCOPED_TEXT char *copied = mem_strdup(name);
+
+	if (copied == NULL)
 		return NULL;
-	}
+	c = mem_grow(conf->clients, conf->nclients + 1, sizeof(*c));
+	if (c == NULL)
+		return NULL;
 	conf->clients = c;
 	c += conf->nclients++;
-	*c = (struct conf_client){ .name = copied };
+	*c = (struct conf_client){ .name = scope_take(&copied) };
 	return c;
 }
 
@@ -139,19 +143,17 @@ int
 conf_allow_all_kinds(struct conf *conf, const char *name)
 {
 	struct conf_client *c = find_or_add(conf, name);
-	struct buf kinds;
-	int rc = 0;
+	SCOPED_BUF struct buf kinds = { .max = KINDS_MAX };
 
 	if (c == NULL)
 		return PO_ENOMEM;
-	buf_init(&kinds, KINDS_MAX);
-	for (size_t i = 0; rc == 0 && i < conf->nkinds; i++)
+	for (size_t i = 0; i < conf->nkinds; i++)
 		if (!conf->kinds[i].is_webhook)
-			rc = buf_printf(&kinds, "%s ", conf->kinds[i].name);
+			buf_printf(&kinds, "%s ", conf->kinds[i].name);
 	mem_free(c->kinds);
-	c->kinds = mem_strdup(buf_text(&kinds));
-	buf_done(&kinds);
-	return c->kinds != NULL ? rc : PO_ENOMEM;
+	if ((c->kinds = mem_strdup(buf_text(&kinds))) == NULL)
+		return PO_ENOMEM;
+	return buf_status(&kinds);
 }
 
 bool

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "conf/conf.h"
@@ -78,7 +79,7 @@ events_read_webhook(struct parse *p, cfg_t *sec, struct conf *conf)
 	    .name = mem_printf("webhook-%s", title),
 	    .command = mem_array(2, sizeof(char *)) };
 	if (k->name == NULL || k->command == NULL ||
-	    (k->command[0] = mem_strdup(url != NULL ? url : "")) == NULL) {
+	    (k->command[0] = mem_strdup(text_or_empty(url))) == NULL) {
 		p->problems->rc = PO_ENOMEM;
 		return;
 	}

@@ -114,8 +114,10 @@ conf_bare_url(const struct conf_kind *k, const char *url, bool is_absolute)
 	while (*tail != '\0' && (strncmp(rest, tail, strlen(tail)) != 0 ||
 	    strchr("/?", rest[strlen(tail)]) == NULL))
 		tail = strchrnul(tail + 1, '/');
-	return mem_printf("%s%s", is_absolute ? provider_client_base(k->api) :
-	    base_path(k), rest + strlen(tail));
+	rest += strlen(tail);
+	if (is_absolute)
+		return mem_printf("%s%s", provider_client_base(k->api), rest);
+	return mem_printf("%s%s", base_path(k), rest);
 }
 
 const char *
@@ -123,6 +125,7 @@ conf_prefix_version(const struct conf_kind *k)
 {
 	const char	*last = strrchr(base_path(k), '/');
 
-	return last != NULL && last[1] == 'v' && last[2] >= '0' &&
-	    last[2] <= '9' ? last : "";
+	if (last == NULL || last[1] != 'v' || last[2] < '0' || last[2] > '9')
+		return "";
+	return last;
 }

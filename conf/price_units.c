@@ -7,8 +7,10 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "conf/parse.h"
 #include "provider/price/user_rates.h"
 
@@ -69,40 +71,34 @@ put_corrected(const struct desc *d, struct slice word, struct buf *out)
 static void
 add_warning(struct conf *conf, const struct desc_item *item, const char *line)
 {
-	char	*old = conf->warnings;
-	char	*text = mem_printf("%s:%d: %s: a million tokens would cost "
-		    "more than %d. A price without /M is not that of a "
-		    "million; if that was meant, write:%s",
-		    item->file != NULL ? item->file : conf->path, item->line,
-		    item->key, TOKEN_RATE_MAX, line);
+	char *old = conf->warnings;
+	SCOPED_TEXT char *text = mem_printf("%s:%d: %s: a million tokens would "
+	    "cost more than %d. A price without /M is not that of a million; "
+	    "if that was meant, write:%s", text_or(item->file, conf->path),
+	    item->line, item->key, TOKEN_RATE_MAX, line);
 
 	if (old == NULL) {
-		conf->warnings = text;
-		return;
-	}
-	if (text != NULL && strstr(old, text) == NULL) {
+		conf->warnings = scope_take(&text);
+	} else if (text != NULL && strstr(old, text) == NULL) {
 		conf->warnings = mem_printf("%s\n%s", old, text);
 		mem_free(old);
 	}
-	mem_free(text);
 }
 
 static void
 check_line(struct conf *conf, const struct desc *d,
     const struct desc_item *item, struct slice line)
 {
-	struct slice	 word = slice_word(&line);
-	struct buf	 corrected;
-	bool		 is_too_high = false;
+	struct slice word = slice_word(&line);
+	SCOPED_BUF struct buf corrected = { .max = TEXT_MAX };
+	bool is_too_high = false;
 
 	if (slice_is(word, "model"))
 		return;
-	buf_init(&corrected, TEXT_MAX);
 	for (; word.len > 0 && *word.at != '#'; word = slice_word(&line))
 		is_too_high |= put_corrected(d, word, &corrected);
 	if (is_too_high)
 		add_warning(conf, item, buf_text(&corrected));
-	buf_done(&corrected);
 }
 
 static void

@@ -4,6 +4,7 @@
  * They are built in, so that each file still works on its own.  The files name
  * their sources.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "conf/parse.h"
@@ -54,24 +55,27 @@ static const struct {
 int
 refusals_copy(struct desc *d)
 {
-	const struct desc_item	*vendor;
-	const char		*key;
-	size_t			 n;
-	int			 rc = 0;
+	for (size_t i = 0; i < countof(sets); i++) {
+		const struct desc_item *vendor =
+		    desc_find(d, "submit.refusals");
+		const char *key = sets[i].key;
+		size_t n = 0;
 
-	for (size_t i = 0; rc == 0 && i < sizeof(sets) / sizeof(*sets); i++) {
-		vendor = desc_find(d, "submit.refusals");
-		key = sets[i].is_sync_only && desc_find(d, "poll.url") != NULL ?
-		    "submit.overloaded_if" : sets[i].key;
+		if (sets[i].is_sync_only && desc_find(d, "poll.url") != NULL)
+			key = "submit.overloaded_if";
 		if (vendor == NULL || vendor->nvalues != 1 ||
 		    strcmp(vendor->values[0], sets[i].vendor) != 0 ||
 		    desc_find(d, sets[i].key) != NULL ||
 		    desc_find(d, key) != NULL)
 			continue;
-		for (n = 0; n < RULES_MAX && sets[i].rules[n] != NULL; n++)
-			;
-		rc = desc_set(d, key, sets[i].rules, n, vendor->file,
+		while (n < RULES_MAX && sets[i].rules[n] != NULL)
+			n++;
+
+		const int rc = desc_set(d, key, sets[i].rules, n, vendor->file,
 		    vendor->line);
+
+		if (rc != 0)
+			return rc;
 	}
-	return rc;
+	return 0;
 }

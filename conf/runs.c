@@ -8,8 +8,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/sha256.h"
 #include "common/text.h"
 #include "provider/identity.h"
@@ -21,72 +24,65 @@ enum { STAMPS = 999999937 };	/* a prime that json_count() can read */
 int
 conf_put_labels(const struct conf *conf, struct buf *out)
 {
-	const char	*label;
-	int		 rc = 0;
+	for (size_t k = 0; k < conf->nkinds; k++) {
+		const struct provider *p = conf->kinds[k].api;
 
-	for (size_t k = 0; k < conf->nkinds; k++)
-		for (size_t i = 0; rc == 0 && conf->kinds[k].api != NULL &&
-		    (label = provider_label(conf->kinds[k].api, i)) != NULL;
+		for (size_t i = 0; p != NULL && provider_label(p, i) != NULL;
 		    i++)
-			rc = buf_printf(out, "%s%s", buf_left(out) > 0 ? " " :
-			    "", label);
-	return rc;
+			buf_printf(out, "%s%s", text_if(buf_left(out) > 0, " "),
+			    provider_label(p, i));
+	}
+	return buf_status(out);
 }
 
-static int
+static void
 put_list(const struct desc_item *item, struct buf *out)
 {
-	int	 rc = buf_printf(out, ",\"%s\":[", item->key +
-		    strlen(SDK_PREFIX));
-
-	for (size_t i = 0; rc == 0 && i < item->nvalues; i++)
-		if (i == 0 || (rc = buf_putc(out, ',')) == 0)
-			rc = text_put_json(out, item->values[i],
-			    strlen(item->values[i]));
-	return rc == 0 ? buf_putc(out, ']') : rc;
+	jout_array(out, item->key + strlen(SDK_PREFIX));
+	for (size_t i = 0; i < item->nvalues; i++)
+		jout_string(out, NULL, item->values[i]);
+	jout_end_array(out);
 }
 
 int
 conf_put_sdks(const struct conf *conf, struct buf *out)
 {
-	const char	*comma = "";
-	int		 rc = buf_putc(out, '[');
-
-	for (size_t p = 0; rc == 0 && p < conf->nproviders; p++) {
-		const struct desc	*d = conf->providers[p].desc;
-		const struct desc_item	*sdk = desc_find(d, SDK_PREFIX "keys");
-		const struct desc_item	*key = desc_find(d, "key");
+	jout_array(out, NULL);
+	for (size_t p = 0; p < conf->nproviders; p++) {
+		const struct desc *d = conf->providers[p].desc;
+		const struct desc_item *sdk = desc_find(d, SDK_PREFIX "keys");
+		const struct desc_item *key = desc_find(d, "key");
 
 		/* A key that another file names has its own variables. */
 		if (sdk == NULL ||
 		    (key != NULL && !text_is_same(key->file, sdk->file)))
 			continue;
-		rc = buf_printf(out, "%s{\"vendor\":\"%s\"", comma,
+		jout_object(out, NULL);
+		jout_string(out, "vendor",
 		    provider_secret_name(conf->providers[p].provider));
-		for (size_t i = 0; rc == 0 && i < d->count; i++)
+		for (size_t i = 0; i < d->count; i++)
 			if (strncmp(d->items[i].key, SDK_PREFIX,
 			    strlen(SDK_PREFIX)) == 0)
-				rc = put_list(&d->items[i], out);
-		if (rc == 0)
-			rc = buf_putc(out, '}');
-		comma = ",";
+				put_list(&d->items[i], out);
+		jout_end_object(out);
 	}
-	return rc == 0 ? buf_putc(out, ']') : PO_ENOMEM;
+	jout_end_array(out);
+	return buf_status(out);
 }
 
 int
 conf_make_replay_id(const char *key_digest, const char *run, const char *nonce,
     char ret[REPLAY_ID_SIZE])
 {
-	char		 proof[SHA256_TEXT] = "";
-	char		*text = mem_printf("%s %.*s %s", key_digest,
-			    REPLAY_NONCE, nonce, run);
-	const int	 rc = text != NULL ? sha256_text(text, strlen(text),
-			    proof) : PO_ENOMEM;
+	SCOPED_TEXT char *text = mem_printf("%s %.*s %s", key_digest,
+	    REPLAY_NONCE, nonce, run);
+	char proof[SHA256_TEXT] = "";
+	int rc = PO_ENOMEM;
 
+	if (text != NULL)
+		rc = sha256_text(text, strlen(text), proof);
 	(void)snprintf(ret, REPLAY_ID_SIZE, "%.*s%.32s", REPLAY_NONCE, nonce,
 	    proof);
-	mem_free(text);
 	return rc;
 }
 
@@ -96,8 +92,9 @@ conf_stamp_key(const char *path)
 {
 	struct stat	 st;
 
-	return path == NULL || stat(path, &st) != 0 ? 0 : 1 +
-	    ((int64_t)(st.st_ino % STAMPS) + st.st_mtim.tv_nsec +
+	if (path == NULL || stat(path, &st) != 0)
+		return 0;
+	return 1 + ((int64_t)(st.st_ino % STAMPS) + st.st_mtim.tv_nsec +
 	    (int64_t)st.st_mtim.tv_sec * 1000) % STAMPS;
 }
 

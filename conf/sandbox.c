@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include <limits.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "common/err.h"
@@ -72,7 +73,9 @@ first_value(const struct desc *d, const char *key)
 {
 	const struct desc_item	*item = desc_find(d, key);
 
-	return item != NULL && item->nvalues > 0 ? item->values[0] : NULL;
+	if (item == NULL || item->nvalues == 0)
+		return NULL;
+	return item->values[0];
 }
 
 /* Appends a value to a list, unless it is there. */
@@ -107,43 +110,56 @@ add_step_headers(struct desc *d)
 {
 	static const char *const steps[] = { "submit", "poll", "result",
 	    "upload", "quote" };
-	char	 key[LINE_LEN], header[LINE_LEN];
-	int	 rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < sizeof(steps) / sizeof(*steps); i++) {
+	for (size_t i = 0; i < countof(steps); i++) {
+		char key[LINE_LEN], header[LINE_LEN];
+
 		(void)snprintf(key, sizeof(key), "%s.url", steps[i]);
 		if (desc_find(d, key) == NULL)
 			continue;
 		(void)snprintf(key, sizeof(key), "%s.header", steps[i]);
 		(void)snprintf(header, sizeof(header),
 		    SANDBOX_STEP_HEADER ": %s", steps[i]);
-		rc = append(d, key, header);
+
+		const int rc = append(d, key, header);
+
+		if (rc != 0)
+			return rc;
 	}
-	return rc;
+	return 0;
 }
 
 static int
 add_headers(struct desc *d)
 {
-	const char	*body = first_value(d, "submit.body");
-	char		 name[LINE_LEN];
-	int		 rc;
+	const char *body = first_value(d, "submit.body");
+	char name[LINE_LEN];
+	const struct {
+		bool is_wanted;
+		const char *key, *header;
+	} headers[] = {
+		{ true, "header", name },
+		{ true, "header", TASK_HEADER },
+		{ true, "submit.header", SANDBOX_MODEL_HEADER ": {?model}" },
+		{ desc_find(d, "submit.id_own") != NULL, "submit.header",
+		    SANDBOX_OWN_HEADER ": {own}" },
+		/* Such a body takes only some members of the input. */
+		{ body != NULL && strstr(body, "\"{input}\"") == NULL,
+		    "submit.header", SANDBOX_SCRIPT_HEADER ": {?input:/mock}" }
+	};
 
 	(void)snprintf(name, sizeof(name), SANDBOX_PROVIDER_HEADER ": %s",
 	    d->name);
-	rc = append(d, "header", name);
-	if (rc == 0)
-		rc = append(d, "header", TASK_HEADER);
-	if (rc == 0)
-		rc = append(d, "submit.header",
-		    SANDBOX_MODEL_HEADER ": {?model}");
-	if (rc == 0 && desc_find(d, "submit.id_own") != NULL)
-		rc = append(d, "submit.header", SANDBOX_OWN_HEADER ": {own}");
-	/* Such a body takes only some members of the input. */
-	if (rc == 0 && body != NULL && strstr(body, "\"{input}\"") == NULL)
-		rc = append(d, "submit.header",
-		    SANDBOX_SCRIPT_HEADER ": {?input:/mock}");
-	return rc == 0 ? add_step_headers(d) : rc;
+	for (size_t i = 0; i < countof(headers); i++) {
+		if (!headers[i].is_wanted)
+			continue;
+
+		const int rc = append(d, headers[i].key, headers[i].header);
+
+		if (rc != 0)
+			return rc;
+	}
+	return add_step_headers(d);
 }
 
 static int
@@ -172,17 +188,17 @@ adapt_derived(struct desc *d, const char *mock)
 	/* The gateway gives one prefix to the providers of one base. */
 	(void)snprintf(openai, sizeof(openai), "%s/openai/v1", mock);
 	if (strcmp(base, OPENAI_BASE) == 0) {
-		rc = replace(d, "base", openai);
-		if (rc == 0)
-			rc = append(d, "key_hosts", mock + scheme);
-		if (rc != 0)
+		if ((rc = replace(d, "base", openai)) != 0)
+			return rc;
+		if ((rc = append(d, "key_hosts", mock + scheme)) != 0)
 			return rc;
 	}
 	desc_unset(d, "poll.stream");
 	desc_unset(d, "poll.interval");
 	desc_unset(d, "poll.interval_max");
-	rc = append(d, "hosts", SANDBOX_FILE_HOST);
-	return rc == 0 ? add_headers(d) : rc;
+	if ((rc = append(d, "hosts", SANDBOX_FILE_HOST)) != 0)
+		return rc;
+	return add_headers(d);
 }
 
 int
@@ -192,7 +208,7 @@ sandbox_adapt_provider(const struct conf *c, struct desc *d)
 	    "find.url", "cost.url", "callback.use" };
 	char	 mock[LINE_LEN];
 
-	for (size_t i = 0; i < sizeof(unserved) / sizeof(*unserved); i++)
+	for (size_t i = 0; i < countof(unserved); i++)
 		desc_unset(d, unserved[i]);
 	(void)snprintf(mock, sizeof(mock), "http://127.0.0.1:%d", c->mock_port);
 	return adapt_derived(d, mock);

@@ -19,6 +19,7 @@
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 
@@ -47,9 +48,11 @@ put_entry(struct buf *b, enum entry_type type, const char *name,
 	const struct header	 h = { type, (uint32_t)strlen(name) + 1,
 				    (uint32_t)len };
 
-	return buf_put(b, &h, sizeof(h)) != 0 ||
-	    buf_put(b, name, h.name_size) != 0 || buf_put(b, data, len) != 0 ||
-	    buf_putc(b, '\0') != 0 ? PO_ENOMEM : 0;
+	buf_put(b, &h, sizeof(h));
+	buf_put(b, name, h.name_size);
+	buf_put(b, data, len);
+	buf_putc(b, '\0');
+	return buf_status(b);
 }
 
 /* A NULL name matches any.  If there is no such entry, its data is NULL. */
@@ -99,34 +102,37 @@ snapshot_free(struct snapshot **sp)
 	*sp = NULL;
 }
 
-static bool
+static void
 put_value(struct buf *b, const char *key, const char *value)
 {
-	return value == NULL ||
-	    put_entry(b, ENTRY_VALUE, key, value, strlen(value)) == 0;
+	if (value != NULL)
+		(void)put_entry(b, ENTRY_VALUE, key, value, strlen(value));
 }
 
 int
 snapshot_seal(const struct snapshot *s, const char *path,
     const struct conf *conf)
 {
-	struct buf	 head;
-	int		 sealed = -1, fd = memfd_create("configuration",
-			    MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	SCOPED_BUF struct buf head = { .max = SNAPSHOT_MAX };
+	SCOPED_FD int fd = memfd_create("configuration",
+	    MFD_CLOEXEC | MFD_ALLOW_SEALING);
 
-	buf_init(&head, SNAPSHOT_MAX);
-	if (fd != -1 && buf_put(&head, MAGIC, sizeof(MAGIC)) == 0 &&
-	    put_value(&head, "path", path) &&
-	    put_value(&head, "state_dir", conf->state_dir) &&
-	    put_value(&head, "run_dir", conf->run_dir) &&
-	    put_value(&head, "user", conf->user) &&
-	    fd_write_all(fd, buf_head(&head), buf_left(&head)) == 0 &&
-	    fd_write_all(fd, buf_head(&s->entries),
-	    buf_left(&s->entries)) == 0 && fcntl(fd, F_ADD_SEALS, SEALS) == 0)
-		sealed = fcntl(fd, F_DUPFD_CLOEXEC, SNAPSHOT_FD + 1);
-	fd_close(&fd);
-	buf_done(&head);
-	return sealed;
+	if (fd == -1)
+		return -1;
+	buf_put(&head, MAGIC, sizeof(MAGIC));
+	put_value(&head, "path", path);
+	put_value(&head, "state_dir", conf->state_dir);
+	put_value(&head, "run_dir", conf->run_dir);
+	put_value(&head, "user", conf->user);
+	if (buf_status(&head) != 0)
+		return -1;
+	if (fd_write_all(fd, buf_head(&head), buf_left(&head)) != 0)
+		return -1;
+	if (fd_write_all(fd, buf_head(&s->entries), buf_left(&s->entries)) != 0)
+		return -1;
+	if (fcntl(fd, F_ADD_SEALS, SEALS) != 0)
+		return -1;
+	return fcntl(fd, F_DUPFD_CLOEXEC, SNAPSHOT_FD + 1);
 }
 
 bool
@@ -158,9 +164,11 @@ snapshot_inherit(const char *path, struct snapshot **ret)
 	if (!snapshot_is_inherited())
 		return 0;
 	/* Several processes share the descriptor's offset. */
-	if (fstat(SNAPSHOT_FD, &st) != 0 || (bytes = mmap(NULL,
-	    (size_t)st.st_size, PROT_READ, MAP_PRIVATE, SNAPSHOT_FD, 0)) ==
-	    MAP_FAILED)
+	if (fstat(SNAPSHOT_FD, &st) != 0)
+		return PO_ENOMEM;
+	bytes = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE,
+	    SNAPSHOT_FD, 0);
+	if (bytes == MAP_FAILED)
 		return PO_ENOMEM;
 	if ((*ret = snapshot_new()) != NULL) {
 		(*ret)->is_inherited = true;
@@ -186,16 +194,21 @@ restore_value(const struct snapshot *s, const char *key, char **value)
 	const char	*fixed = find_entry(s, ENTRY_VALUE, key).data;
 
 	mem_free(*value);
-	*value = fixed != NULL ? mem_strdup(fixed) : NULL;
-	return fixed == NULL || *value != NULL;
+	*value = NULL;
+	if (fixed == NULL)
+		return true;
+	*value = mem_strdup(fixed);
+	return *value != NULL;
 }
 
 int
 snapshot_restore_fixed(const struct snapshot *s, struct conf *conf)
 {
-	return restore_value(s, "state_dir", &conf->state_dir) &&
-	    restore_value(s, "run_dir", &conf->run_dir) &&
-	    restore_value(s, "user", &conf->user) ? 0 : PO_ENOMEM;
+	if (!restore_value(s, "state_dir", &conf->state_dir) ||
+	    !restore_value(s, "run_dir", &conf->run_dir) ||
+	    !restore_value(s, "user", &conf->user))
+		return PO_ENOMEM;
+	return 0;
 }
 
 void
@@ -224,20 +237,18 @@ replay_file(const char *path, char **ret, size_t *ret_len)
 int
 snapshot_read_file(const char *path, size_t max, char **ret, size_t *ret_len)
 {
-	char	*text = NULL;
-	size_t	 len = 0;
-	int	 rc;
+	SCOPED_TEXT char *text = NULL;
+	size_t len = 0;
+	int rc;
 
 	if (selected != NULL && selected->is_inherited)
 		rc = replay_file(path, &text, &len);
 	else if ((rc = fd_read_file(path, max, &text, &len)) == 0 &&
 	    selected != NULL)
 		rc = put_entry(&selected->entries, ENTRY_FILE, path, text, len);
-	if (rc != 0) {
-		mem_free(text);
+	if (rc != 0)
 		return rc;
-	}
-	*ret = text;
+	*ret = scope_take(&text);
 	if (ret_len != NULL)
 		*ret_len = len;
 	return 0;
@@ -246,24 +257,26 @@ snapshot_read_file(const char *path, size_t max, char **ret, size_t *ret_len)
 int
 snapshot_glob(const char *pattern, struct buf *paths)
 {
-	glob_t	 found = { 0 };
-	int	 rc;
-
 	if (selected != NULL && selected->is_inherited) {
-		const struct entry	 e = find_entry(selected, ENTRY_LISTING,
-					    pattern);
+		const struct entry e = find_entry(selected, ENTRY_LISTING,
+		    pattern);
 
-		return e.len > 0 ? buf_put(paths, e.data, e.len) : 0;
+		return buf_put(paths, e.data, e.len);
 	}
-	rc = glob(pattern, 0, NULL, &found);
-	rc = rc == 0 || rc == GLOB_NOMATCH ? 0 :
-	    rc == GLOB_NOSPACE ? PO_ENOMEM : PO_EIO;
-	for (size_t i = 0; rc == 0 && i < found.gl_pathc; i++)
-		rc = buf_put(paths, found.gl_pathv[i],
-		    strlen(found.gl_pathv[i]) + 1);
-	globfree(&found);
-	if (rc == 0 && selected != NULL)
-		rc = put_entry(&selected->entries, ENTRY_LISTING, pattern,
-		    buf_text(paths), buf_left(paths));
-	return rc;
+
+	SCOPED(globfree) glob_t found = {};
+	const int rc = glob(pattern, 0, NULL, &found);
+
+	if (rc == GLOB_NOSPACE)
+		return PO_ENOMEM;
+	if (rc != 0 && rc != GLOB_NOMATCH)
+		return PO_EIO;
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		if (buf_put(paths, found.gl_pathv[i],
+		    strlen(found.gl_pathv[i]) + 1) != 0)
+			return PO_ENOMEM;
+	if (selected == NULL)
+		return 0;
+	return put_entry(&selected->entries, ENTRY_LISTING, pattern,
+	    buf_text(paths), buf_left(paths));
 }

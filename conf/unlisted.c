@@ -8,6 +8,7 @@
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "conf/parse.h"
 
@@ -69,8 +70,9 @@ add_kind(struct conf *conf, const struct conf_kind like)
 	    .probes_queue = like.probes_queue,
 	    .max_requeues = like.max_requeues, .line = like.line };
 	prefix_assign(conf);
-	return k->name != NULL && k->provider != NULL && k->currency != NULL ?
-	    0 : PO_ENOMEM;
+	if (k->name == NULL || k->provider == NULL || k->currency == NULL)
+		return PO_ENOMEM;
+	return 0;
 }
 
 static bool
@@ -86,14 +88,15 @@ has_free_name(const struct conf *conf, const char *account)
 void
 unlisted_add_kinds(struct parse *p, struct conf *conf)
 {
-	const size_t		 count = conf->nkinds;
-	const struct conf_kind	*k;
-	char			*error = NULL;
-	int			 rc = 0;
+	const size_t count = conf->nkinds;
+	SCOPED_TEXT char *error = NULL;
+	int rc = 0;
 
-	for (size_t i = 0; conf->gateway.owner != NULL && rc == 0 && i < count;
-	    i++) {
-		k = &conf->kinds[i];
+	if (conf->gateway.owner == NULL)
+		return;
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		const struct conf_kind *k = &conf->kinds[i];
+
 		if (k->account != k || !has_free_name(conf, k->prefix))
 			continue;
 		k = find_model(conf, k);
@@ -104,5 +107,4 @@ unlisted_add_kinds(struct parse *p, struct conf *conf)
 		p->problems->rc = rc;
 	else if (rc != 0)
 		problem_add_text(p->problems, error);
-	mem_free(error);
 }
