@@ -6,11 +6,15 @@
  */
 #include "transfer/failure.h"
 
+#include <sys/param.h>
+
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 
 enum {
@@ -51,7 +55,7 @@ draft_markup(const char *body, char *ret, size_t cap)
 	if (*text == '\0')
 		copy_element(body, "<body>", text, sizeof(text));
 	(void)snprintf(ret, cap, "an HTML page instead of the expected "
-	    "response%s%s", *text != '\0' ? ": " : "", text);
+	    "response%s%s", text_if(*text != '\0', ": "), text);
 }
 
 bool
@@ -66,13 +70,13 @@ static void
 draft_response(const struct http_call *c, const char *why, char *ret,
     size_t cap)
 {
-	const char	*where = http_header(c, "Location");
-	struct answer	 a = { 0 };
-	char		*message = NULL;
+	const char *where = http_header(c, "Location");
+	SCOPED_TEXT char *message = NULL;
+	struct answer a = {};
 
 	if (c->status / 100 == 3 && where != NULL) {
 		(void)snprintf(ret, cap, "a redirect to %s%s%s", where,
-		    why != NULL ? ": " : "", why != NULL ? why : "");
+		    text_if(why != NULL, ": "), text_or_empty(why));
 		return;
 	}
 	if (failure_is_page(c)) {
@@ -84,9 +88,9 @@ draft_response(const struct http_call *c, const char *why, char *ret,
 	    (message = answer_message(&a)) != NULL)
 		why = message;
 	if (why == NULL)
-		why = c->status / 100 == 2 ? "not the expected response" : "";
+		why = text_if(c->status / 100 == 2,
+		    "not the expected response");
 	(void)snprintf(ret, cap, "%s", why);
-	mem_free(message);
 	mem_free(a.headers);
 }
 
@@ -94,7 +98,7 @@ draft_response(const struct http_call *c, const char *why, char *ret,
 static size_t
 key_len_at(const char *text, const char *key)
 {
-	const size_t	 whole = key != NULL ? strlen(key) : 0;
+	const size_t	 whole = strlen(text_or_empty(key));
 	size_t		 best = 0;
 
 	for (size_t i = 0; i < whole; i++) {
@@ -105,8 +109,9 @@ key_len_at(const char *text, const char *key)
 		if (n > best)
 			best = n;
 	}
-	return best >= KEY_PART_MIN || (best == whole && whole >= KEY_MIN) ?
-	    best : 0;
+	if (best >= KEY_PART_MIN || (best == whole && whole >= KEY_MIN))
+		return best;
+	return 0;
 }
 
 /* Writes nothing longer than what it replaces. */
@@ -128,7 +133,7 @@ hide_key(char *text, const char *key)
 			out = hide(out, n);
 		else
 			*out++ = *text;
-		text += n > 0 ? n : 1;
+		text += MAX(n, 1);
 	}
 	*out = '\0';
 }
@@ -209,7 +214,7 @@ failure_describe(const struct http_call *c, const char *why, const char *key,
 	text_clean(draft, len);
 	if (is_answered)
 		at = (size_t)snprintf(ret, FAILURE_MAX, "http %d%s", c->status,
-		    len > 0 ? ": " : "");
+		    text_if(len > 0, ": "));
 	(void)snprintf(ret + at, FAILURE_MAX - at, "%.*s",
 	    (int)text_clip(draft, len, FAILURE_MAX - at - 1), draft);
 	return ret;

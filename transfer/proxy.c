@@ -11,7 +11,9 @@
 
 #include <curl/curl.h>
 
+#include "common/choice.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "provider/provider.h"
 
 enum { NAME_LEN = 300 };
@@ -24,8 +26,11 @@ read_address(const char *text, uint8_t ret[16])
 
 	(void)strlcpy(bare, text + (text[0] == '['), sizeof(bare));
 	bare[strcspn(bare, "]/")] = '\0';
-	return inet_pton(AF_INET, bare, ret) == 1 ? 4 :
-	    inet_pton(AF_INET6, bare, ret) == 1 ? 16 : 0;
+	if (inet_pton(AF_INET, bare, ret) == 1)
+		return 4;
+	if (inet_pton(AF_INET6, bare, ret) == 1)
+		return 16;
+	return 0;
 }
 
 static bool
@@ -78,29 +83,43 @@ covers(const char *entry, const char *host, const char *port)
 	    is_in_domain(name, host);
 }
 
+static void
+free_curl_text(char **text)
+{
+	curl_free(*text);
+}
+
+static void
+free_curl_url(CURLU **url)
+{
+	curl_url_cleanup(*url);
+}
+
 bool
 proxy_is_bypassed(const char *entry, const char *url)
 {
-	const char	*rest = strstr(entry, "://");
-	CURLU		*parts;
-	char		*host = NULL, *port = NULL;
-	bool		 is_so;
+	const char *rest = strstr(entry, "://");
 
 	if (rest != NULL) {
 		rest += strlen("://");
 		if (strncasecmp(entry, url, (size_t)(rest - entry)) != 0)
 			return false;
-		entry = *rest != '\0' ? rest : "*";
+		entry = text_filled_or(rest, "*");
 	}
-	is_so = (parts = curl_url()) != NULL &&
-	    curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK &&
-	    curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
-	    curl_url_get(parts, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) ==
-	    CURLUE_OK && covers(entry, host, port);
-	curl_free(host);
-	curl_free(port);
-	curl_url_cleanup(parts);
-	return is_so;
+
+	SCOPED(free_curl_url) CURLU *parts = curl_url();
+	SCOPED(free_curl_text) char *host = NULL;
+	SCOPED(free_curl_text) char *port = NULL;
+
+	if (parts == NULL ||
+	    curl_url_set(parts, CURLUPART_URL, url, 0) != CURLUE_OK)
+		return false;
+	if (curl_url_get(parts, CURLUPART_HOST, &host, 0) != CURLUE_OK)
+		return false;
+	if (curl_url_get(parts, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) !=
+	    CURLUE_OK)
+		return false;
+	return covers(entry, host, port);
 }
 
 const char *

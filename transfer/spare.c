@@ -16,6 +16,7 @@
  */
 #include "transfer/spare.h"
 
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include <fcntl.h>
@@ -132,6 +133,18 @@ spare_set_low_water(const struct spare *p, int bytes)
 	    sizeof(bytes)) == 0;
 }
 
+/* Watches a duplicate of the spare's socket for the server's close. */
+static bool
+spare_watch(struct spare *p)
+{
+	p->fd = fcntl(gate_socket(&p->call), F_DUPFD_CLOEXEC, 0);
+	if (p->fd == -1 || !spare_set_low_water(p, SPARE_UNREAD))
+		return false;
+	p->ev_closed = event_new(p->all->base, p->fd, EV_READ, spare_on_closed,
+	    p);
+	return p->ev_closed != NULL && event_add(p->ev_closed, NULL) == 0;
+}
+
 static int
 spare_on_connected(void *arg)
 {
@@ -140,10 +153,7 @@ spare_on_connected(void *arg)
 	p->ready_at = mono_now();
 	p->all->handshake_ms = mono_diff_ms(p->ready_at, p->opened_at);
 	p->is_renewed = false;
-	if ((p->fd = fcntl(gate_socket(&p->call), F_DUPFD_CLOEXEC, 0)) != -1 &&
-	    spare_set_low_water(p, SPARE_UNREAD) &&
-	    (p->ev_closed = event_new(p->all->base, p->fd, EV_READ,
-	    spare_on_closed, p)) != NULL && event_add(p->ev_closed, NULL) == 0)
+	if (spare_watch(p))
 		return 0;
 	spare_release(p);
 	return -1;
@@ -237,11 +247,12 @@ spares_sweep(struct spares *s, struct mono now)
 static int64_t
 spares_delay_ms(const struct spares *s, struct mono now)
 {
-	const int64_t usual_ms = s->lasted_ms[0] < s->lasted_ms[1] ?
-	    s->lasted_ms[0] : s->lasted_ms[1];
+	const int64_t usual_ms = MIN(s->lasted_ms[0], s->lasted_ms[1]);
 
-	return !mono_is_set(s->sent_at) ? 0 : usual_ms - s->limit_ms / 2 -
-	    s->handshake_ms - mono_diff_ms(now, s->sent_at);
+	if (!mono_is_set(s->sent_at))
+		return 0;
+	return usual_ms - s->limit_ms / 2 - s->handshake_ms -
+	    mono_diff_ms(now, s->sent_at);
 }
 
 static int64_t
@@ -273,7 +284,7 @@ spares_on_tend(evutil_socket_t fd, short what, void *arg)
 		const int64_t lead_ms = s->handshake_ms + SPARE_SLACK_MS;
 		const int64_t left_ms = s->limit_ms -
 		    mono_diff_ms(now, last->ready_at) -
-		    (lead_ms < s->limit_ms / 2 ? lead_ms : s->limit_ms / 2);
+		    MIN(lead_ms, s->limit_ms / 2);
 
 		next_ms = sooner(next_ms, left_ms);
 		if (left_ms <= 0)
@@ -311,9 +322,10 @@ spares_new(struct event_base *base, struct http *http, const char *limit_path,
 		p->all = s;
 		p->fd = -1;
 	}
-	if ((s->limit_path = mem_strdup(limit_path)) != NULL &&
-	    (s->ev_tend = event_new(base, -1, 0, spares_on_tend, s)) != NULL &&
-	    (s->cache = curl_share_init()) != NULL &&
+	s->limit_path = mem_strdup(limit_path);
+	s->ev_tend = event_new(base, -1, 0, spares_on_tend, s);
+	s->cache = curl_share_init();
+	if (s->limit_path != NULL && s->ev_tend != NULL && s->cache != NULL &&
 	    curl_share_setopt(s->cache, CURLSHOPT_SHARE,
 	    CURL_LOCK_DATA_SSL_SESSION) == CURLSHE_OK &&
 	    curl_share_setopt(s->cache, CURLSHOPT_SHARE,

@@ -14,6 +14,7 @@
  */
 #include "transfer/spare_limit.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <fcntl.h>
@@ -24,6 +25,7 @@
 
 #include "common/fdutil.h"
 #include "common/log.h"
+#include "common/scope.h"
 
 #define SPARE_CLOSED_MS		10000	/* assumed until one is closed sooner */
 #define SPARE_SHORTEST_MS	250
@@ -38,9 +40,10 @@ known_closed_ms(const char *path)
 {
 	struct stat st;
 
-	return stat(path, &st) == 0 && st.st_size < unwritten_ms &&
-	    time(NULL) - st.st_mtime < SPARE_REMEMBER_S ? st.st_size :
-	    unwritten_ms;
+	if (stat(path, &st) != 0 ||
+	    time(NULL) - st.st_mtime >= SPARE_REMEMBER_S)
+		return unwritten_ms;
+	return MIN(st.st_size, unwritten_ms);
 }
 
 int64_t
@@ -54,19 +57,17 @@ spare_limit_ms(const char *path)
 void
 spare_limit_lower(const char *path, int64_t closed_ms)
 {
-	int fd = -1;
-
-	if (closed_ms < 1)
-		closed_ms = 1;
+	closed_ms = MAX(closed_ms, 1);
 	if (closed_ms >= known_closed_ms(path))
 		return;
-	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0640);
+
+	SCOPED_FD int fd = open(path,
+	    O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0640);
+
 	if (fd == -1 || ftruncate(fd, (off_t)closed_ms) == -1) {
 		log_warn("cannot write %s", path);
 		unwritten_ms = closed_ms;
 	}
-	if (fd != -1)
-		(void)close(fd);
 	log_info("a spare connection was closed after %lld ms: spares are kept "
 	    "for %lld ms, for a day or until %s is removed",
 	    (long long)closed_ms, (long long)spare_limit_ms(path), path);
@@ -79,8 +80,10 @@ spare_limit_proven_ms(const char *path)
 	struct stat st;
 
 	(void)snprintf(name, sizeof(name), SPARE_PROVEN, path);
-	return stat(name, &st) == 0 &&
-	    time(NULL) - st.st_mtime < SPARE_REMEMBER_S ? st.st_size : 0;
+	if (stat(name, &st) != 0 ||
+	    time(NULL) - st.st_mtime >= SPARE_REMEMBER_S)
+		return 0;
+	return st.st_size;
 }
 
 static int
@@ -96,11 +99,10 @@ open_proven(const char *path)
 void
 spare_limit_prove(const char *path, int64_t open_ms)
 {
-	int fd = open_proven(path);
+	SCOPED_FD int fd = open_proven(path);
 
 	if (fd == -1 || ftruncate(fd, (off_t)open_ms) == -1)
 		log_debug("cannot write " SPARE_PROVEN, path);
-	fd_close(&fd);
 }
 
 int

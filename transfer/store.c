@@ -3,14 +3,17 @@
  */
 #include "transfer/store.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/codec.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "transfer/wait.h"
 
@@ -38,7 +41,7 @@ store_took(const struct http_call *c, char *why, size_t max)
 		(void)snprintf(why, max, "%s", http_error(c));
 	else
 		(void)snprintf(why, max, "http %d %.60s%s%.170s", c->status,
-		    code, message[0] != '\0' ? ": " : "", message);
+		    code, text_if(message[0] != '\0', ": "), message);
 	text_clean(why, strlen(why));
 	return c->code == CURLE_OK && c->status >= 200 && c->status <= 299;
 }
@@ -55,7 +58,7 @@ store_refuses_object(const struct http_call *c)
 	if (c->status / 100 != 4)
 		return false;
 	read_element(c, "<Code>", code);
-	for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+	for (size_t i = 0; i < countof(codes); i++)
 		if (strcmp(code, codes[i]) == 0)
 			return true;
 	/* A proxy's limit on a request's size has no code. */
@@ -65,46 +68,54 @@ store_refuses_object(const struct http_call *c)
 char *
 store_url(const struct store_access *s, const char *name)
 {
-	struct buf	 b;
-	char		*url;
-	int		 rc;
+	SCOPED_BUF struct buf b = {
+		.max = strlen(s->url) + 3 * strlen(name) + 2 };
 
-	buf_init(&b, strlen(s->url) + 3 * strlen(name) + 2);
-	if ((rc = buf_printf(&b, "%s/", s->url)) == 0)
-		rc = codec_put_percent(&b, name, strlen(name), CODEC_PATH);
-	url = rc == 0 ? buf_steal(&b, NULL) : NULL;
-	buf_done(&b);
-	return url;
+	buf_printf(&b, "%s/", s->url);
+	(void)codec_put_percent(&b, name, strlen(name), CODEC_PATH);
+	if (buf_status(&b) != 0)
+		return NULL;
+	return buf_steal(&b, NULL);
+}
+
+/* Adds the body and the headers.  Only a text may have a further header. */
+static int
+fill_request(struct request *r, const char *text, const char *header)
+{
+	char sum[SHA256_TEXT], signed_sum[SHA256_TEXT + 32];
+	const char *headers[] = { signed_sum, NULL, header };
+
+	if (r->url == NULL || r->method == NULL || r->headers == NULL)
+		return PO_ENOMEM;
+	if (text != NULL) {
+		if ((r->body = mem_strdup(text)) == NULL)
+			return PO_ENOMEM;
+		r->body_len = strlen(text);
+		headers[1] = "Content-Type: text/plain";
+	}
+
+	const int rc = sha256_text(text_or_empty(text), r->body_len, sum);
+
+	if (rc != 0)
+		return rc;
+	(void)snprintf(signed_sum, sizeof(signed_sum),
+	    "x-amz-content-sha256: %s", sum);
+	for (int i = 0; i < HEADERS_MAX && headers[i] != NULL; i++)
+		if ((r->headers[i] = mem_strdup(headers[i])) == NULL)
+			return PO_ENOMEM;
+	return 0;
 }
 
 int
 store_prepare(const struct store_access *s, const char *method,
     const char *name, const char *text, const char *header, struct request *r)
 {
-	char		 sum[SHA256_TEXT], signed_sum[SHA256_TEXT + 32];
-	const char	*headers[] = { signed_sum, NULL, header };
-	int		 rc;
-
 	*r = (struct request){ .max_body = STORE_ANSWER, .timeout_ms = WAIT_MS,
 	    .url = store_url(s, name), .method = mem_strdup(method),
 	    .headers = mem_array(HEADERS_MAX + 1, sizeof(char *)) };
-	if (text != NULL) {
-		r->body = mem_strdup(text);
-		r->body_len = strlen(text);
-		headers[1] = "Content-Type: text/plain";
-	}
-	rc = sha256_text(text != NULL ? text : "", r->body_len, sum);
-	if (r->url == NULL || r->method == NULL || r->headers == NULL ||
-	    (text != NULL && r->body == NULL))
-		rc = PO_ENOMEM;
-	if (rc == 0)
-		(void)snprintf(signed_sum, sizeof(signed_sum),
-		    "x-amz-content-sha256: %s", sum);
-	for (int i = 0; rc == 0 && i < HEADERS_MAX && headers[i] != NULL; i++) {
-		r->headers[i] = mem_strdup(headers[i]);
-		if (r->headers[i] == NULL)
-			rc = PO_ENOMEM;
-	}
+
+	const int rc = fill_request(r, text, header);
+
 	if (rc != 0)
 		request_done(r);
 	return rc;
@@ -146,11 +157,11 @@ size_of(const struct http_call *c)
 	int64_t		 bytes = -1;
 
 	if (c->status == 206) {
-		const char	*range = http_header(c, "Content-Range");
-		const char	*slash = range != NULL ? strchr(range, '/') :
-				    NULL;
-
-		text = slash != NULL ? slash + 1 : NULL;
+		text = strchr(text_or_empty(http_header(c, "Content-Range")),
+		    '/');
+		if (text == NULL)
+			return -1;
+		text++;
 	}
 	if (text == NULL || num_parse_i64(text, 0, INT64_MAX, &bytes) != 0)
 		return -1;

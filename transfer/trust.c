@@ -10,12 +10,14 @@
 
 #include <sys/stat.h>
 
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/features.h"
 
@@ -31,7 +33,7 @@ static struct trust	*trust_cache;
 static struct trust *
 trust_entry(const char *ca_file)
 {
-	const char *key = ca_file != NULL ? ca_file : "";
+	const char *key = text_or_empty(ca_file);
 	struct trust *t = NULL;
 
 	for (t = trust_cache; t != NULL; t = t->next)
@@ -82,7 +84,7 @@ trust_host_file(const char *built_in)
 
 	if (built_in == NULL || access(built_in, F_OK) == 0)
 		return built_in;
-	for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++)
+	for (size_t i = 0; i < countof(paths); i++)
 		if (access(paths[i], F_OK) == 0)
 			return paths[i];
 	return paths[0];	/* for the error message */
@@ -111,11 +113,12 @@ bool
 trust_load(const char *ca_file)
 {
 	const curl_version_info_data *curl = curl_version_info(CURLVERSION_NOW);
-	const char *bundle = ca_file != NULL ? ca_file :
-	    trust_host_file(curl->cainfo);
+	const char *bundle = ca_file;
 	struct trust *t = NULL;
 	struct stat st;
 
+	if (bundle == NULL)
+		bundle = trust_host_file(curl->cainfo);
 	if (!trust_is_same_library(curl->ssl_version) || bundle == NULL ||
 	    stat(bundle, &st) == -1 || (t = trust_entry(ca_file)) == NULL)
 		return false;
@@ -157,7 +160,8 @@ trust_install(CURL *easy, void *ssl_ctx, void *ca_file)
 	const struct trust *t = trust_entry(ca_file);
 
 	(void)easy;
-	return t != NULL && t->store != NULL &&
-	    SSL_CTX_set1_verify_cert_store(ssl_ctx, t->store) == 1 ? CURLE_OK :
-	    CURLE_SSL_CACERT_BADFILE;
+	if (t == NULL || t->store == NULL ||
+	    SSL_CTX_set1_verify_cert_store(ssl_ctx, t->store) != 1)
+		return CURLE_SSL_CACERT_BADFILE;
+	return CURLE_OK;
 }
