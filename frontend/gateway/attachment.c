@@ -4,13 +4,18 @@
  * Uploads have a lane of their own, in which they take turns, so a photo does
  * not wait for a video.  sql/functions/api/api_upload.sql has the other half.
  */
+#include <sys/param.h>
+
 #include <string.h>
 #include <strings.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "transfer/artifact.h"
 
 enum { PART = 1 << 20, DROP_MS = 15000 };
@@ -43,11 +48,12 @@ read_part(struct call *c, struct buf *part)
 	if (left == 0)
 		return 0;
 	if (c->order.spool != NULL)
-		return spool_read(c->order.spool, at, left < PART ? left : PART,
-		    part);
+		return spool_read(c->order.spool, at, MIN(left, PART), part);
 	body = evbuffer_pullup(evhttp_request_get_input_buffer(
 	    c->caller.request), -1);
-	return body != NULL ? buf_put(part, body, left) : PO_ENOMEM;
+	if (body == NULL)
+		return PO_ENOMEM;
+	return buf_put(part, body, left);
 }
 
 /* A part may be sent several times, but is added to the digest once. */
@@ -77,16 +83,15 @@ is_unstated(const char *type)
 static const char *
 media_type(const struct call *c, const struct buf *first_part)
 {
-	const char	*type = header_find(c->caller.request, "Content-Type");
-	char		*name = NULL;
+	const char *type = header_find(c->caller.request, "Content-Type");
 
 	if (is_unstated(type)) {
+		SCOPED_TEXT char *name = NULL;
+
 		(void)jtext_dup_text(jtext_child(jtext_of(&c->order.input),
 		    "name"), &name);
-		type = artifact_type_of_file(name != NULL ? name : "",
-		    (const uint8_t *)buf_text(first_part),
-		    buf_left(first_part));
-		mem_free(name);
+		type = artifact_type_of_file(text_or_empty(name),
+		    buf_head(first_part), buf_left(first_part));
 	}
 	/* Invalid UTF-8 would fail the transaction, which others share. */
 	return text_valid_len(type, strlen(type)) == strlen(type) ? type : NULL;
@@ -95,14 +100,12 @@ media_type(const struct call *c, const struct buf *first_part)
 static void
 send_response(struct call *c, const char *body)
 {
-	struct evbuffer	*out = evbuffer_new();
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
 
 	if (out != NULL && evbuffer_add_printf(out, "%s\n", body) > 0)
 		caller_send_json(&c->caller, 201, out);
 	else
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
-	if (out != NULL)
-		evbuffer_free(out);
 }
 
 static void
@@ -159,18 +162,12 @@ send_part(struct call *c, const struct buf *part)
 void
 attachment_store(struct call *c)
 {
-	struct buf	 part;
-	int		 rc;
+	SCOPED_BUF struct buf part = { .max = PART };
 
-	buf_init(&part, PART);
-	rc = read_part(c, &part);
-	if (rc == 0)
-		rc = hash_part(c, &part);
-	if (rc == 0)
-		send_part(c, &part);
-	else
+	if (read_part(c, &part) != 0 || hash_part(c, &part) != 0)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
-	buf_done(&part);
+	else
+		send_part(c, &part);
 }
 
 /* If the database stays away, a host's heartbeat deletes the parts later. */

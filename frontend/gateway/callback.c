@@ -10,7 +10,10 @@
 
 #include <event2/keyvalq_struct.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "provider/callback.h"
 #include "provider/forward.h"
 #include "frontend/gateway/call.h"
@@ -19,12 +22,10 @@
 static void
 acknowledge(struct call *c, const char *json)
 {
-	struct evbuffer	*out = evbuffer_new();
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
 
 	if (out != NULL && evbuffer_add(out, json, strlen(json)) == 0)
 		caller_send_json(&c->caller, 200, out);
-	if (out != NULL)
-		evbuffer_free(out);
 }
 
 static void
@@ -51,42 +52,40 @@ on_verdict(evutil_socket_t fd, short what, void *arg)
 static int
 pack(struct call *c, const char *model, const struct answer *a)
 {
-	struct buf	*b = &c->order.envelope;
-	struct evkeyval	*h;
-	int		 rc;
+	struct buf *b = &c->order.envelope;
+	struct evkeyval *h;
 
 	buf_init(b, FORWARD_MAX);
-	rc = buf_printf(b, "%c %s - POST %.*s\n", FORWARD_CALLBACK, c->secret,
+	buf_printf(b, "%c %s - POST %.*s\n", FORWARD_CALLBACK, c->secret,
 	    (int)strcspn(model, "\n"), model);
 	TAILQ_FOREACH(h, evhttp_request_get_input_headers(c->caller.request),
 	    next)
-		if (rc == 0)
-			rc = buf_printf(b, "%s: %s\n", h->key, h->value);
-	if (rc == 0 && (rc = buf_putc(b, '\n')) == 0)
-		rc = buf_put(b, a->body, a->body_len);
-	return rc;
+		buf_printf(b, "%s: %s\n", h->key, h->value);
+	buf_putc(b, '\n');
+	buf_put(b, a->body, a->body_len);
+	return buf_status(b);
 }
 
 static void
 examine(struct call *c, const struct conf_provider *p, const char *model,
     bool is_open)
 {
-	struct evbuffer	*in;
-	struct answer	 a = { .status = 200 };
-	char		*echo;
+	struct evbuffer *in =
+	    evhttp_request_get_input_buffer(c->caller.request);
+	struct answer a = { .status = 200, .body = "",
+	    .body_len = evbuffer_get_length(in) };
+	SCOPED_TEXT char *echo = NULL;
 
-	in = evhttp_request_get_input_buffer(c->caller.request);
-	a.body_len = evbuffer_get_length(in);
-	a.body = a.body_len > 0 ? (const char *)evbuffer_pullup(in, -1) : "";
+	if (a.body_len > 0)
+		a.body = (const char *)evbuffer_pullup(in, -1);
 	(void)callback_read(p->provider, &a, &c->order.object, &echo);
 	if (echo != NULL || !is_open)
-		acknowledge(c, echo != NULL ? echo : "{}");
+		acknowledge(c, text_or(echo, "{}"));
 	else if (c->order.object == NULL || pack(c, model, &a) != 0)
 		caller_fail(&c->caller, 400, "bad_input", "The callback has no "
 		    "request id.");
 	else
 		call_relay(c, p->desc->name, 0, on_verdict);
-	mem_free(echo);
 }
 
 static void
@@ -94,7 +93,6 @@ on_taken(void *arg, const PGresult *res)
 {
 	struct call			*c = arg;
 	const struct conf_provider	*p;
-	const char			*model;
 
 	call_move(c, CALL_ADMIT);
 	if (res == NULL || !caller_is_open(&c->caller) ||
@@ -104,11 +102,10 @@ on_taken(void *arg, const PGresult *res)
 	    db_text(res, 0, "provider"))) == NULL)
 		caller_fail(&c->caller, 404, "no_such_callback", "No attempt "
 		    "has this callback URL.");
-	else if (c->order.object == NULL) {
-		model = db_text(res, 0, "model");
-		examine(c, p, model != NULL ? model : "",
+	else if (c->order.object == NULL)
+		examine(c, p, text_or_empty(db_text(res, 0, "model")),
 		    db_bool(res, 0, "is_open"));
-	} else if (db_bool(res, 0, "is_open"))
+	else if (db_bool(res, 0, "is_open"))
 		caller_fail(&c->caller, 409, "id_of_another", "This request id "
 		    "belongs to another task.");
 	else

@@ -55,8 +55,9 @@ confirm_callback(const struct provider *p, const char *key,
 	callback.headers = headers;
 	for (i = 0; i < HEADERS_MAX && lines != NULL && *lines != '\0'; i++)
 		headers[i] = strsep(&lines, "\n");
-	if ((rc = callback_build_keys(p, &task, &request, &text)) !=
-	    PO_ENOENT && (rc != 0 || !fetch(p, &request, &call, &response)))
+	rc = callback_build_keys(p, &task, &request, &text);
+	if (rc != PO_ENOENT &&
+	    (rc != 0 || !fetch(p, &request, &call, &response)))
 		return refuse(CONFIRM_NO, "cannot fetch callback.keys");
 	if (!callback_is_authentic(p, &callback, rc == 0 ? &response : NULL,
 	    f->token, time(NULL)))

@@ -1,56 +1,57 @@
 /*
  * events_json.c - writes the objects and members of which events are made.
  */
+#include "common/jout.h"
 #include "frontend/gateway/events.h"
+
+static bool
+is_changed(struct jtext key, const struct change *c, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (jtext_is(key, c[i].name))
+			return true;
+	return false;
+}
 
 int
 put_unclosed(struct buf *out, struct jtext object, const struct change *c,
     size_t n)
 {
-	struct jtext_iter	 it;
-	struct jtext		 key, v;
-	const char		*comma = "";
-	size_t			 i;
-	int			 rc = buf_putc(out, '{');
+	const char *comma = "";
+	struct jtext_iter it;
+	struct jtext key, v;
 
+	buf_putc(out, '{');
 	jtext_iter_init(&it, object);
-	while (rc == 0 && jtext_iter_next(&it, &key, &v) && key.at != NULL) {
-		for (i = 0; i < n && !jtext_is(key, c[i].name); i++)
-			;
-		if (i < n)
+	while (jtext_iter_next(&it, &key, &v) && key.at != NULL) {
+		if (is_changed(key, c, n))
 			continue;
-		rc = buf_printf(out, "%s%.*s:", comma, (int)key.len, key.at);
-		if (rc == 0)
-			rc = buf_put(out, v.at, v.len);
+		buf_printf(out, "%s%.*s:", comma, (int)key.len, key.at);
+		buf_put(out, v.at, v.len);
 		comma = ",";
 	}
-	for (i = 0; rc == 0 && i < n; i++) {
-		if (c[i].json == NULL)
-			continue;
-		rc = buf_printf(out, "%s\"%s\":", comma, c[i].name);
-		if (rc == 0)
-			rc = buf_puts(out, c[i].json);
-		comma = ",";
-	}
-	return rc;
+	for (size_t i = 0; i < n; i++)
+		if (c[i].json != NULL)
+			jout_raw(out, c[i].name, c[i].json);
+	return buf_status(out);
 }
 
 int
 put_changed(struct buf *out, struct jtext object, const struct change *c,
     size_t n)
 {
-	const int	 rc = put_unclosed(out, object, c, n);
-
-	return rc == 0 ? buf_putc(out, '}') : rc;
+	(void)put_unclosed(out, object, c, n);
+	jout_end_object(out);
+	return buf_status(out);
 }
 
 int
 put_value(struct buf *out, const char *name, struct jtext v)
 {
-	int	 rc = buf_printf(out, ",\"%s\":", name);
-
-	if (rc == 0)
-		rc = v.at != NULL ? buf_put(out, v.at, v.len) :
-		    buf_puts(out, "null");
-	return rc;
+	buf_printf(out, ",\"%s\":", name);
+	if (v.at != NULL)
+		buf_put(out, v.at, v.len);
+	else
+		buf_puts(out, "null");
+	return buf_status(out);
 }

@@ -4,54 +4,53 @@
  * Each element of the output is one event.  Replicate's Python SDK skips events
  * that have no id.
  */
+#include "common/err.h"
 #include "frontend/gateway/events.h"
 
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 
 static int
 put_event(struct buf *out, const char *type, int id, const char *data)
 {
-	size_t	 len;
-	int	 rc = buf_printf(out, "event: %s\nid: %d\n", type, id);
-
-	for (; rc == 0; data += len + 1) {
+	buf_printf(out, "event: %s\nid: %d\n", type, id);
+	for (size_t len;; data += len + 1) {
 		len = strcspn(data, "\r\n");
-		rc = buf_printf(out, "data: %.*s\n", (int)len, data);
+		buf_printf(out, "data: %.*s\n", (int)len, data);
 		len += strncmp(data + len, "\r\n", 2) == 0;
 		if (data[len] == '\0')
 			break;
 	}
-	return rc == 0 ? buf_putc(out, '\n') : rc;
+	buf_putc(out, '\n');
+	return buf_status(out);
 }
 
 /* A string is sent as its text, and any other value as JSON. */
 static int
 put_output(struct buf *out, int id, struct jtext value)
 {
-	struct buf	 text;
-	int		 rc;
+	SCOPED_BUF struct buf text = { .max = value.len + 64 };
 
-	buf_init(&text, value.len + 64);
-	rc = jtext_type(value) == JTEXT_STRING ? jtext_put_text(value, &text) :
-	    buf_put(&text, value.at, value.len);
-	if (rc == 0)
-		rc = put_event(out, "output", id, buf_text(&text));
-	buf_done(&text);
-	return rc;
+	if (jtext_put_text(value, &text) != 0)
+		return PO_ENOMEM;
+	return put_event(out, "output", id, buf_text(&text));
 }
 
 static int
 put_failure(struct buf *out, int id, struct jtext error)
 {
-	char	*data = mem_printf("{\"detail\":%.*s}", error.at != NULL ?
-		    (int)error.len : 4, error.at != NULL ? error.at : "null");
-	int	 rc = put_event(out, "error", id, data != NULL ? data : "{}");
+	if (error.at == NULL)
+		error = (struct jtext){ "null", 4 };
 
-	mem_free(data);
-	return rc == 0 ? put_event(out, "done", id + 1,
-	    "{\"reason\":\"error\"}") : rc;
+	SCOPED_TEXT char *data = mem_printf("{\"detail\":%.*s}", (int)error.len,
+	    error.at);
+
+	if (put_event(out, "error", id, text_or(data, "{}")) != 0)
+		return PO_ENOMEM;
+	return put_event(out, "done", id + 1, "{\"reason\":\"error\"}");
 }
 
 int
@@ -73,6 +72,7 @@ put_prediction(struct buf *out, struct jtext all)
 		return rc;
 	if (jtext_is(status, "failed"))
 		return put_failure(out, id, jtext_child(all, "error"));
-	return put_event(out, "done", id, jtext_is(status, "succeeded") ? "{}" :
-	    "{\"reason\":\"canceled\"}");
+	if (jtext_is(status, "succeeded"))
+		return put_event(out, "done", id, "{}");
+	return put_event(out, "done", id, "{\"reason\":\"canceled\"}");
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/db_pipeline.h"
@@ -79,15 +80,16 @@ forward_by_number(struct call *c, const PGresult *res)
 {
 	const char		*id = db_text(res, 0, "request_id");
 	struct served_url	*u = &c->route.url;
-	char			*url, *bare = c->route.bare;
+	char			*url = NULL, *bare = c->route.bare;
 
 	if (id == NULL && !db_bool(res, 0, "is_over")) {
 		c->arrived_at = mono_now();	/* the database did respond */
 		c->due_at = mono_add_ms(c->arrived_at, ID_POLL_MS);
 		return;
 	}
-	url = id == NULL ? NULL : mem_printf("%.*s%s%s", (int)(u->id - bare),
-	    bare, id, u->id + u->id_len);
+	if (id != NULL)
+		url = mem_printf("%.*s%s%s", (int)(u->id - bare), bare, id,
+		    u->id + u->id_len);
 	if (url == NULL || !provider_read_url(c->route.provider,
 	    gateway_method(c->caller.request), url, u)) {
 		mem_free(url);
@@ -221,7 +223,7 @@ free_call_admit(struct call *c)
 {
 	const char	*params[] = { c->client, c->order.object,
 			    buf_text(&c->order.words), NULL, c->run.attempt,
-			    c->turn.may_skip ? "t" : "f" };
+			    bool_param(c->turn.may_skip) };
 
 	if (c->route.url.what == SERVED_CANCEL && !c->run.only_replays)
 		params[3] = is_delete_cancel(c) ? "task" : "forwarded";

@@ -10,12 +10,15 @@
  * file together with a scheme, such as "openai Bearer".
  */
 #include <errno.h>
+#include <stdcountof.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/gateway.h"
 #include "provider/identity.h"
 
@@ -125,15 +128,18 @@ hashed_names_add_key(struct hashed_names *n, const struct provider *p,
 {
 	const char	*schemes[] = { "", "Bearer ", "bearer ", "Key ",
 			    "Token ", provider_key_scheme(p) };
-	const size_t	 count = sizeof(schemes) / sizeof(*schemes);
-	int		 rc = 0;
 
 	/* A server that needs no key has an empty file, which opens nothing. */
 	if (key[0] == '\0')
 		return 0;
-	for (size_t i = 0; rc == 0 && i < count; i++)
-		rc = add_spelling(n, provider_secret_name(p), schemes[i], key);
-	return rc;
+	for (size_t i = 0; i < countof(schemes); i++) {
+		const int rc = add_spelling(n, provider_secret_name(p),
+		    schemes[i], key);
+
+		if (rc != 0)
+			return rc;
+	}
+	return 0;
 }
 
 void
@@ -149,18 +155,15 @@ hashed_names_resolve(const struct hashed_names *n, char *name)
 static bool
 exchange_name(struct gateway *g, struct line *l, bool is_known)
 {
-	const char	*params[] = { l->account, l->hash,
-			    is_known ? l->name : NULL };
-	PGresult	*res = db_try(&g->cli, "SELECT "
-			    "payonce.name_account($1, $2, $3) AS name", 3,
-			    params);
-	const bool	 is_ok = PQresultStatus(res) == PGRES_TUPLES_OK;
+	const char *params[] = { l->account, l->hash,
+	    is_known ? l->name : NULL };
+	SCOPED_ROWS PGresult *res = db_try(&g->cli,
+	    "SELECT payonce.name_account($1, $2, $3) AS name", 3, params);
 
-	if (is_ok)
-		(void)strlcpy(l->name, db_text(res, 0, "name"),
-		    sizeof(l->name));
-	PQclear(res);
-	return is_ok;
+	if (PQresultStatus(res) != PGRES_TUPLES_OK)
+		return false;
+	(void)strlcpy(l->name, db_text(res, 0, "name"), sizeof(l->name));
+	return true;
 }
 
 static void
@@ -217,23 +220,21 @@ name_new_accounts(struct gateway *g)
 static void
 load_clients_with_tasks(struct gateway *g)
 {
-	PGresult	*res = db_try(&g->cli, "SELECT "
-			    "payonce.hashed_clients() AS names", 0, NULL);
+	SCOPED_ROWS PGresult *res = db_try(&g->cli,
+	    "SELECT payonce.hashed_clients() AS names", 0, NULL);
 
 	if (PQresultStatus(res) == PGRES_TUPLES_OK)
 		g->names.with_tasks = mem_strdup(db_text(res, 0, "names"));
-	PQclear(res);
 }
 
 void
 hashed_names_load(struct gateway *g, bool has_database)
 {
-	const char	*dir = g->conf->state_dir;
-	char		*path = mem_printf("%s/" NAMES_FILE, dir);
-	char		*content = NULL;
-	const char	*saved = "";
-	const char	*kept = NULL;
-	size_t		 len = 0;
+	const char *dir = g->conf->state_dir;
+	SCOPED_TEXT char *path = mem_printf("%s/" NAMES_FILE, dir);
+	SCOPED_TEXT char *content = NULL;
+	const char *saved = "";
+	size_t len = 0;
 
 	if (path == NULL)
 		fatalx("out of memory for the names of the accounts");
@@ -246,13 +247,13 @@ hashed_names_load(struct gateway *g, bool has_database)
 		name_new_accounts(g);
 		load_clients_with_tasks(g);
 	}
-	kept = buf_text(&g->names.kept);
+
+	const char *kept = buf_text(&g->names.kept);
+
 	if (strcmp(kept, saved) != 0 &&
 	    fd_replace_file(dir, NAMES_FILE, kept) != 0)
 		log_warn("cannot write %s, so a restore of an older dump could "
 		    "lose the names of the callers", path);
-	mem_free(content);
-	mem_free(path);
 }
 
 /* Every name has the same length, and a blank before it. */
@@ -274,8 +275,8 @@ void
 hashed_names_refuse(const struct gateway *g, struct evhttp_request *request,
     const char *name)
 {
-	const char	*rule = "payonce's gateway takes only a client's key.";
-	char		*text;
+	const char *rule = "payonce's gateway takes only a client's key.";
+	SCOPED_TEXT char *text = NULL;
 
 	if (!g->clients.are_required)
 		rule = "payonce's gateway takes a client's key. Until the "
@@ -289,7 +290,5 @@ hashed_names_refuse(const struct gateway *g, struct evhttp_request *request,
 	else
 		text = mem_printf("%s `payonce gateway --add NAME` prints a "
 		    "client's key, which works after `payonce reload`.", rule);
-	answer_send_error(request, 401, "no_such_client", text != NULL ? text :
-	    rule);
-	mem_free(text);
+	answer_send_error(request, 401, "no_such_client", text_or(text, rule));
 }

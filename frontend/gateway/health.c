@@ -7,6 +7,7 @@
 
 #include <event2/buffer.h>
 
+#include "common/choice.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/db_pipeline.h"
 #include "sql/connect.h"
@@ -24,17 +25,22 @@ reply(struct evhttp_request *request, const char *problem)
 {
 	answer_add_header(request, "Content-Type", "text/plain");
 	(void)evbuffer_add_printf(evhttp_request_get_output_buffer(request),
-	    "%s\n", problem == NULL ? "ok" : problem);
+	    "%s\n", text_or(problem, "ok"));
 	evhttp_send_reply(request, problem == NULL ? 200 : 503, NULL, NULL);
 }
 
 static void
 on_result(void *arg, const PGresult *res)
 {
+	const char *problem = NULL;
+
 	(void)arg;
+	if (PQntuples(res) != 1)
+		problem = NO_PRIMARY;
+	else if (*PQgetvalue(res, 0, 0) == 't')
+		problem = CONNECT_READ_ONLY;
 	while (nprobes > 0)
-		reply(probes[--nprobes], PQntuples(res) != 1 ? NO_PRIMARY :
-		    *PQgetvalue(res, 0, 0) == 't' ? CONNECT_READ_ONLY : NULL);
+		reply(probes[--nprobes], problem);
 }
 
 bool

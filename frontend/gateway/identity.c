@@ -8,7 +8,10 @@
  *
  * Neither covers a form's boundary, or headers such as the retry count.
  */
+#include <sys/param.h>
+
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -112,8 +115,7 @@ compare_members(const void *x, const void *y)
 {
 	const struct jtext	 a = ((const struct member *)x)->key;
 	const struct jtext	 b = ((const struct member *)y)->key;
-	const int		 order = memcmp(a.at, b.at, a.len < b.len ?
-				    a.len : b.len);
+	const int		 order = memcmp(a.at, b.at, MIN(a.len, b.len));
 
 	return order != 0 ? order : (a.at > b.at) - (a.at < b.at);
 }
@@ -295,7 +297,7 @@ is_choice(const char *name, enum choices rule)
 	if (rule == CHOICES_0_8 || (rule == CHOICES_NOW &&
 	    strcasecmp(name, "X-Fern-Language") == 0))
 		return false;
-	for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		if (strcasestr(name, words[i]) != NULL)
 			return true;
 	return strcasestr(name, "version") != NULL && (rule == CHOICES_0_9 ||
@@ -507,14 +509,13 @@ add_versions(struct call *c)
 	}
 	for (size_t i = 0; rc == 0 && *at != '\0' && *at != '?' && len > 0 &&
 	    (other = provider_version(p, i)) != NULL; i++) {
-		char	*alias = mem_printf("%.*s%s%s", (int)(at - url), url,
-			    other, at + len);
+		SCOPED_TEXT char *alias = mem_printf("%.*s%s%s",
+		    (int)(at - url), url, other, at + len);
 
 		if (alias == NULL)
 			return PO_ENOMEM;
 		if (strcmp(alias, url) != 0)
 			rc = add_aliases(c, alias);
-		mem_free(alias);
 	}
 	return rc;
 }
@@ -538,11 +539,12 @@ make_aliases(struct call *c)
 	if (former == NULL && !walk_of(c, url).is_batch &&
 	    provider_version(c->route.provider, 0) == NULL)
 		return 0;
-	if (former != NULL && strcmp(former, url) != 0)
-		rc = add_aliases(c, former);
-	if (rc == 0)
-		rc = add_aliases(c, url);
-	return rc != 0 ? rc : add_versions(c);
+	if (former != NULL && strcmp(former, url) != 0 &&
+	    (rc = add_aliases(c, former)) != 0)
+		return rc;
+	if ((rc = add_aliases(c, url)) != 0)
+		return rc;
+	return add_versions(c);
 }
 
 int
@@ -566,8 +568,10 @@ make_timeless(const struct call *c, struct buf *times, char ret[SHA256_TEXT])
 	struct walk		 w = walk_of(c, c->route.bare);
 
 	buf_reset(w.times = times);
-	return !timestamp_find(buf_text(body), buf_left(body),
-	    &(struct timestamp){ 0 }) ? 0 : make_identities(c, w, NULL, ret);
+	if (!timestamp_find(buf_text(body), buf_left(body),
+	    &(struct timestamp){}))
+		return 0;
+	return make_identities(c, w, NULL, ret);
 }
 
 /* Appends the identities of the body, which has no signatures now. */
@@ -609,7 +613,7 @@ static int
 add_worded(struct call *c, const char *sent)
 {
 	char *all = c->run.unsigned_identity;
-	SCOPED_BUF struct buf times = {};
+	SCOPED_BUF struct buf times = { .max = TIMES_MAX };
 
 	buf_reset(&c->order.body);
 	int rc = signed_url_strip(sent, &c->order.body);
@@ -619,8 +623,9 @@ add_worded(struct call *c, const char *sent)
 	(void)strlcat(all, ";", sizeof(c->run.unsigned_identity));
 	rc = make_identities(c, walk_of(c, c->route.bare), NULL,
 	    strchr(all, '\0'));
-	buf_init(&times, TIMES_MAX);
-	return rc != 0 ? rc : make_timeless(c, &times, strchr(all, '\0'));
+	if (rc != 0)
+		return rc;
+	return make_timeless(c, &times, strchr(all, '\0'));
 }
 
 /* Only one timeless identity is stored, so that keeps the form of 0.13. */
@@ -629,12 +634,15 @@ make_unsigned(struct call *c, const char *sent)
 {
 	int	 rc = add_unsigned(c);
 
-	if (rc == 0)
-		rc = add_unsigned_0_13(c, sent);
-	if (rc == 0)
-		rc = make_timeless(c, &c->run.times,
-		    strchr(c->run.timeless_identity, '\0'));
-	return rc != 0 ? rc : add_worded(c, sent);
+	if (rc != 0)
+		return rc;
+	if ((rc = add_unsigned_0_13(c, sent)) != 0)
+		return rc;
+	rc = make_timeless(c, &c->run.times,
+	    strchr(c->run.timeless_identity, '\0'));
+	if (rc != 0)
+		return rc;
+	return add_worded(c, sent);
 }
 
 /* What --ignore-signatures and --ignore-clock go by. */
@@ -666,7 +674,7 @@ identity_of_free(const struct call *c, char ret[SHA256_TEXT])
 			    c->caller.request);
 	const char	*body = (const char *)evbuffer_pullup(in, -1);
 	struct walk	 w = walk_of(c, c->route.bare);
-	const int	 rc = begin(&w, c, true, false);
+	int		 rc = begin(&w, c, true, false);
 
 	add_text(&w, gateway_method(c->caller.request));
 	add_text(&w, c->order.digest);
@@ -674,8 +682,9 @@ identity_of_free(const struct call *c, char ret[SHA256_TEXT])
 		add_json(&w, jtext_of(&c->order.body));
 	else if (body != NULL)
 		add(&w, body, evbuffer_get_length(in));
-	return end(&w, rc != 0 || w.choices == CHOICES_0_8 ? rc :
-	    add_headers(&w, c), ret, NULL);
+	if (rc == 0 && w.choices != CHOICES_0_8)
+		rc = add_headers(&w, c);
+	return end(&w, rc, ret, NULL);
 }
 
 int

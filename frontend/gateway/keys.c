@@ -16,6 +16,7 @@
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/process/secret.h"
+#include "common/scope.h"
 #include "conf/runs.h"
 #include "frontend/gateway/gateway.h"
 #include "frontend/gateway/run/adopted_key.h"
@@ -54,7 +55,7 @@ keys_unmap(struct keys *k)
 static void
 write_marker(const char *state_dir)
 {
-	char	*path = mem_printf("%s/" MARKER, state_dir);
+	SCOPED_TEXT char *path = mem_printf("%s/" MARKER, state_dir);
 
 	if ((path == NULL || access(path, F_OK) != 0) &&
 	    fd_replace_file(state_dir, MARKER, "The gateway requires client "
@@ -63,7 +64,6 @@ write_marker(const char *state_dir)
 		    "lost, a restart will admit callers that have a vendor's "
 		    "key in place of a client key. Correct this error, and "
 		    "reload", state_dir);
-	mem_free(path);
 }
 
 bool
@@ -161,8 +161,9 @@ index_of(const struct conf_kind *account, const char *key)
 static bool
 is_key(const struct vendor_key *k, const char *hash)
 {
-	return k->index != NULL ? strstr(k->index, hash) != NULL :
-	    strcmp(hash, k->digest) == 0;
+	if (k->index != NULL)
+		return strstr(k->index, hash) != NULL;
+	return strcmp(hash, k->digest) == 0;
 }
 
 /* Only a service without clients takes the key in place of a client's. */
@@ -177,12 +178,30 @@ name_account(struct gateway *g, const struct conf_kind *account,
 }
 
 /* The monitor erases each key before it forks a server. */
+static void
+read_vendor(struct gateway *g, const struct conf_kind *account,
+    struct vendor_key *ret)
+{
+	SCOPED_TEXT char *path = conf_secret_path(g->conf, account->provider);
+	char *key;
+	size_t len;
+
+	ret->stamp = conf_stamp_key(path);
+	if (ret->stamp != 0 && confine_read_secret(path, &key, &len) == 0) {
+		(void)sha256_text(key, len, ret->digest);
+		if (g->conf->gateway.owner != NULL)
+			add_digests(g, account, key);
+		ret->index = index_of(account, key);
+		name_account(g, account, key);
+		mem_free_secret(key, len);
+	}
+	ret->is_adopted = adopted_key_is_marked(path);
+}
+
 int
 keys_read_vendors(struct gateway *g)
 {
-	const struct conf	*conf = g->conf;
-	char			*path, *key;
-	size_t			 len;
+	const struct conf *conf = g->conf;
 
 	buf_init(&g->key_digests, (conf->nkinds + 1) * KEY_DIGEST);
 	hashed_names_init(&g->names);
@@ -191,24 +210,9 @@ keys_read_vendors(struct gateway *g)
 	g->vendor_keys = mem_array(conf->nkinds + 1, sizeof(*g->vendor_keys));
 	if (g->vendor_keys == NULL)
 		return PO_ENOMEM;
-	for (size_t i = 0; i < conf->nkinds; i++) {
-		if (conf->kinds[i].account != &conf->kinds[i])
-			continue;
-		path = conf_secret_path(conf, conf->kinds[i].provider);
-		g->vendor_keys[i].stamp = conf_stamp_key(path);
-		if (g->vendor_keys[i].stamp != 0 &&
-		    confine_read_secret(path, &key, &len) == 0) {
-			(void)sha256_text(key, len, g->vendor_keys[i].digest);
-			if (conf->gateway.owner != NULL)
-				add_digests(g, &conf->kinds[i], key);
-			g->vendor_keys[i].index = index_of(&conf->kinds[i],
-			    key);
-			name_account(g, &conf->kinds[i], key);
-			mem_free_secret(key, len);
-		}
-		g->vendor_keys[i].is_adopted = adopted_key_is_marked(path);
-		mem_free(path);
-	}
+	for (size_t i = 0; i < conf->nkinds; i++)
+		if (conf->kinds[i].account == &conf->kinds[i])
+			read_vendor(g, &conf->kinds[i], &g->vendor_keys[i]);
 	return 0;
 }
 

@@ -72,6 +72,18 @@ reader_free(struct reader *r)
 	mem_free(r);
 }
 
+static bool
+open_pipes(struct reader *r, struct event_base *base)
+{
+	if (pipe2(r->jobs, O_CLOEXEC) != 0 || pipe2(r->results, O_CLOEXEC) != 0)
+		return false;
+	if (fd_set_nonblock(r->jobs[1]) != 0)
+		return false;
+	r->ev_result = event_new(base, r->results[0], EV_READ | EV_PERSIST,
+	    on_result, NULL);
+	return r->ev_result != NULL && event_add(r->ev_result, NULL) == 0;
+}
+
 static struct reader *
 reader_new(struct event_base *base)
 {
@@ -82,11 +94,7 @@ reader_new(struct event_base *base)
 	if (r == NULL)
 		return NULL;
 	r->jobs[0] = r->jobs[1] = r->results[0] = r->results[1] = -1;
-	if (pipe2(r->jobs, O_CLOEXEC) == 0 &&
-	    pipe2(r->results, O_CLOEXEC) == 0 &&
-	    fd_set_nonblock(r->jobs[1]) == 0 &&
-	    (r->ev_result = event_new(base, r->results[0], EV_READ | EV_PERSIST,
-	    on_result, NULL)) != NULL && event_add(r->ev_result, NULL) == 0) {
+	if (open_pipes(r, base)) {
 		(void)sigfillset(&all);
 		(void)sigdelset(&all, SIGSYS);
 		(void)pthread_sigmask(SIG_SETMASK, &all, &former);
@@ -106,8 +114,9 @@ lane_of(const struct call *c)
 		return &c->gateway->lanes[LANE_API];
 	if (c->api.is_read)
 		return &c->gateway->lanes[LANE_READ];
-	return &c->gateway->lanes[c->order.size > MEDIUM_MAX ? LANE_LARGE :
-	    LANE_MEDIUM];
+	if (c->order.size > MEDIUM_MAX)
+		return &c->gateway->lanes[LANE_LARGE];
+	return &c->gateway->lanes[LANE_MEDIUM];
 }
 
 bool

@@ -15,11 +15,13 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "conf/snapshot.h"
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
@@ -93,9 +95,8 @@ load(struct monitor *m)
 	int		 rc = EXIT_CODE_FAILED;
 
 	if (conf != NULL && g != NULL) {
-		s->listen = m->listen != NULL ? m->listen :
-		    conf->gateway.listen != NULL ? conf->gateway.listen :
-		    GATEWAY_LISTEN;
+		s->listen = text_or(m->listen,
+		    text_or(conf->gateway.listen, GATEWAY_LISTEN));
 		g->keys = m->keys;
 		rc = gateway_prepare(g, m->cli, conf, s->listen,
 		    m->conf != NULL);
@@ -232,9 +233,10 @@ reap(struct monitor *m)
 static void
 stop(struct monitor *m)
 {
-	const bool	 is_urgent = m->service->is_started ?
-			    getppid() != m->parent : m->is_stopping;
+	bool is_urgent = m->is_stopping;
 
+	if (m->service->is_started)
+		is_urgent = getppid() != m->parent;
 	m->is_stopping = true;
 	fd_close(&m->service->fd);
 	for (int i = 0; i < m->nservers; i++)
@@ -285,11 +287,10 @@ monitor_run(struct cli *cli, struct service *s)
 			    .parent = getppid() };
 	struct rlimit	 fds;
 	sigset_t	 set;
-	size_t		 i;
 	int		 rc;
 
 	(void)sigemptyset(&set);
-	for (i = 0; i < sizeof(signals) / sizeof(*signals); i++)
+	for (size_t i = 0; i < countof(signals); i++)
 		(void)sigaddset(&set, signals[i]);
 	m.signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	(void)sigaddset(&set, SIGUSR1);

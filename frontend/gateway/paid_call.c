@@ -1,8 +1,12 @@
 /*
  * paid_call.c - a paid call: its task, and which response its caller gets.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/db_pipeline.h"
@@ -16,8 +20,7 @@ paid_call_schedule(struct call *c)
 	int64_t	 ms = mono_diff_ms(mono_now(), c->arrived_at);
 
 	ms = c->paid.is_local ? CHECK_LOCAL_MS + ms : 1 + ms / 16;
-	c->due_at = mono_add_ms(mono_now(), ms < CHECK_MAX_MS ? ms :
-	    CHECK_MAX_MS);
+	c->due_at = mono_add_ms(mono_now(), MIN(ms, CHECK_MAX_MS));
 }
 
 bool
@@ -93,12 +96,12 @@ send_open(struct call *c, const char *input)
 	const char		*params[] = { g->number, g->host, c->client,
 				    o->print, o->key, c->route.kind->name,
 				    o->model, input, o->customer, reclaim,
-				    waited, input != NULL ?
-				    buf_text(&o->words) : "",
+				    waited,
+				    text_if(input != NULL, buf_text(&o->words)),
 				    c->token, c->route.kind->prefix,
 				    buf_text(&o->rivals),
-				    c->route.is_prefixed ? "t" : "f",
-				    o->identity, may_skip ? "t" : "f" };
+				    bool_param(c->route.is_prefixed),
+				    o->identity, bool_param(may_skip) };
 
 	if (!paid_call_leave(c))
 		return;
@@ -144,22 +147,24 @@ on_lane_used(void *arg, const PGresult *res)
 void
 paid_call_store(struct call *c)
 {
-	static const char	 sql[] = "SELECT payonce.call_store($1, $2, "
-				    "$3, $4, $5)";
-	const struct order	*o = &c->order;
-	const size_t		 left = o->size - c->paid.stored;
-	char			 at[ID_TEXT], size[ID_TEXT];
-	const char		*params[] = { c->token, at, size,
-				    o->is_abridged ? "t" : "f" };
-	struct buf		 part, input;
+	static const char sql[] =
+	    "SELECT payonce.call_store($1, $2, $3, $4, $5)";
+	const struct order *o = &c->order;
+	const size_t left = o->size - c->paid.stored;
+	char at[ID_TEXT], size[ID_TEXT];
+	const char *params[] = { c->token, at, size,
+	    bool_param(o->is_abridged) };
+	SCOPED_BUF struct buf part = { .max = PART };
+	SCOPED_BUF struct buf input = { .max = o->input_len };
 
 	(void)snprintf(at, sizeof(at), "%zu", c->paid.stored);
 	(void)snprintf(size, sizeof(size), "%zu", o->size);
-	buf_init(&part, PART);
-	buf_init(&input, o->input_len);
-	if (spool_read(o->spool, c->paid.stored, left < PART ? left : PART,
-	    &part) != 0 || (left <= PART &&
-	    spool_read(o->spool, o->size, o->input_len, &input) != 0))
+
+	int rc = spool_read(o->spool, c->paid.stored, MIN(left, PART), &part);
+
+	if (rc == 0 && left <= PART)
+		rc = spool_read(o->spool, o->size, o->input_len, &input);
+	if (rc != 0)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
 	else if (left > PART)
 		call_send(c, sql, 4, params, &part, on_stored);
@@ -170,8 +175,6 @@ paid_call_store(struct call *c)
 		    on_lane_used, c->lane);
 		send_open(c, buf_text(&input));
 	}
-	buf_done(&part);
-	buf_done(&input);
 }
 
 /* Such a task was canceled by payonce.cancel_blocked_calls(). */
@@ -269,7 +272,7 @@ paid_call_update(struct call *c, const PGresult *res, int row)
 		if (is_over)
 			task_row_send_result(c, res, row);
 	} else if (is_over || is_detached || id != NULL)
-		task_row_send_state(c, res, row, id != NULL ? id : c->task);
+		task_row_send_state(c, res, row, text_or(id, c->task));
 	if (c->caller.state == CALLER_WAITING && stop_is_overdue(c->gateway) &&
 	    !text_is_same(db_text(res, row, "status"), "RUNNING")) {
 		caller_set_refusal(&c->caller, "stopping");

@@ -7,6 +7,9 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/db_pipeline.h"
@@ -27,35 +30,27 @@ paid_group_fits(const struct call *c)
 	    buf_left(&o->envelope) <= CALL_BYTES;
 }
 
-static int
-put_member(struct buf *list, const char *name, const char *value)
-{
-	if (value == NULL)
-		return 0;
-	return buf_printf(list, ",\"%s\":", name) != 0 ? -1 :
-	    text_put_json(list, value, strlen(value));
-}
-
-static bool
+static void
 put_call(const struct call *c, int n, struct buf *list, struct buf *requests)
 {
-	const struct order	*o = &c->order;
+	const struct order *o = &c->order;
 
-	return buf_printf(list, "%c{\"n\":%d,\"start\":%zu,\"len\":%zu,"
-	    "\"input\":%s", n == 1 ? '[' : ',', n, buf_left(requests) + 1,
-	    buf_left(&o->envelope), buf_text(&o->input)) == 0 &&
-	    put_member(list, "client", c->client) == 0 &&
-	    put_member(list, "fingerprint", o->print) == 0 &&
-	    put_member(list, "identity", o->identity) == 0 &&
-	    put_member(list, "model", o->model) == 0 &&
-	    put_member(list, "customer", o->customer) == 0 &&
-	    put_member(list, "words", buf_text(&o->words)) == 0 &&
-	    put_member(list, "rivals", buf_text(&o->rivals)) == 0 &&
-	    put_member(list, "is_prefixed", c->route.is_prefixed ? "t" :
-	    "f") == 0 &&
-	    put_member(list, "token", c->token) == 0 &&
-	    buf_putc(list, '}') == 0 && buf_put(requests,
-	    buf_text(&o->envelope), buf_left(&o->envelope)) == 0;
+	jout_object(list, NULL);
+	jout_int(list, "n", n);
+	jout_int(list, "start", (int64_t)buf_left(requests) + 1);
+	jout_int(list, "len", (int64_t)buf_left(&o->envelope));
+	jout_raw(list, "input", buf_text(&o->input));
+	jout_optional(list, "client", c->client);
+	jout_optional(list, "fingerprint", o->print);
+	jout_optional(list, "identity", o->identity);
+	jout_optional(list, "model", o->model);
+	jout_optional(list, "customer", o->customer);
+	jout_string(list, "words", buf_text(&o->words));
+	jout_string(list, "rivals", buf_text(&o->rivals));
+	jout_string(list, "is_prefixed", bool_param(c->route.is_prefixed));
+	jout_string(list, "token", c->token);
+	jout_end_object(list);
+	buf_put(requests, buf_text(&o->envelope), buf_left(&o->envelope));
 }
 
 static void
@@ -93,27 +88,28 @@ link_calls(struct call *first)
 void
 paid_group_admit(struct call *first)
 {
-	struct gateway	*g = first->gateway;
-	struct buf	 list, requests;
-	bool		 is_built = true;
-	int		 n = 0;
+	struct gateway *g = first->gateway;
+	SCOPED_BUF struct buf list = { .max = TEXT_MAX };
+	SCOPED_BUF struct buf requests = { .max = TEXT_MAX };
+	int n = 0;
 
 	if (!paid_call_leave(first))
 		return;
 	link_calls(first);
-	buf_init(&list, TEXT_MAX);
-	buf_init(&requests, TEXT_MAX);
+	jout_array(&list, NULL);
 	for (struct call *c = first; c != NULL; c = c->paid.next_in_group) {
-		is_built = is_built && put_call(c, ++n, &list, &requests);
+		put_call(c, ++n, &list, &requests);
 		call_move(c, CALL_ADMITTING);
 	}
+	jout_end_array(&list);
+
+	const char *calls = buf_text(&list);
+
 	/* Without memory the list is empty, and each call goes alone. */
-	is_built = is_built && buf_putc(&list, ']') == 0;
+	if (buf_status(&list) != 0 || buf_status(&requests) != 0)
+		calls = "[]";
 	pipeline_add(g->pipeline,
-	    "SELECT * FROM payonce.call_admit_joint($1, $2, "
-	    "$3, $4, $5, $6)", 5, (const char *[]){ g->number, g->host,
-	    first->route.kind->name, first->route.kind->prefix,
-	    is_built ? buf_text(&list) : "[]" }, &requests, on_admitted, first);
-	buf_done(&list);
-	buf_done(&requests);
+	    "SELECT * FROM payonce.call_admit_joint($1, $2, $3, $4, $5, $6)", 5,
+	    (const char *[]){ g->number, g->host, first->route.kind->name,
+	    first->route.kind->prefix, calls }, &requests, on_admitted, first);
 }

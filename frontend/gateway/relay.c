@@ -18,6 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/log.h"
@@ -27,6 +28,7 @@
 #include "common/process/priv.h"
 #include "provider/forward.h"
 #include "provider/links.h"
+#include "common/scope.h"
 #include "common/statedir/recording.h"
 #include "common/confine/confine.h"
 #include "frontend/gateway/gateway.h"
@@ -58,9 +60,12 @@ relay_request(int monitor_fd, const char *provider, const struct buf *envelope,
 
 	(void)strlcpy(order.provider, provider, sizeof(order.provider));
 	(void)fd_pair(pair);	/* sendmsg() refuses a -1 */
-	order.body_len = spool != NULL ? spool->len : 0;
-	fds[FD_REQUEST] = spool != NULL ? fcntl(spool->fd, F_DUPFD_CLOEXEC, 0) :
-	    memfd_create("request", MFD_CLOEXEC);
+	if (spool != NULL) {
+		order.body_len = spool->len;
+		fds[FD_REQUEST] = fcntl(spool->fd, F_DUPFD_CLOEXEC, 0);
+	} else {
+		fds[FD_REQUEST] = memfd_create("request", MFD_CLOEXEC);
+	}
 	fds[FD_RECORDING] = memfd_create("response", MFD_CLOEXEC);
 	fds[FD_SIGNAL] = pair[1];
 	if (ftruncate(fds[FD_REQUEST], (off_t)order.body_len) == -1 ||
@@ -110,16 +115,21 @@ is_redirected(struct relay *r)
 	const char	*to = http_header(&r->call, "Location");
 	bool		 is_keyed = false;
 
-	if (r->location == NULL && r->call.status / 100 == 3 && to != NULL &&
-	    r->redirects < REDIRECTS_MAX && !is_preloaded(&r->request) &&
-	    strcmp(r->request.method, "GET") == 0 &&
-	    url_resolve(r->call.request.url, to, &r->location) == 0 &&
-	    (provider_check_url(r->provider, r->location, &is_keyed) != 0 ||
-	    !is_keyed)) {
-		mem_free(r->location);
-		r->location = NULL;
-	}
-	return r->location != NULL;
+	if (r->location != NULL)
+		return true;
+	if (r->call.status / 100 != 3 || to == NULL ||
+	    r->redirects >= REDIRECTS_MAX || is_preloaded(&r->request) ||
+	    strcmp(r->request.method, "GET") != 0)
+		return false;
+
+	SCOPED_TEXT char *url = NULL;
+
+	if (url_resolve(r->call.request.url, to, &url) != 0)
+		return false;
+	if (provider_check_url(r->provider, url, &is_keyed) != 0 || !is_keyed)
+		return false;
+	r->location = scope_take(&url);
+	return true;
 }
 
 /* The server frees what it has sent of a download.  False: the caller left. */
@@ -168,9 +178,9 @@ on_data(void *arg, const void *data, size_t len)
 static void
 note_object(struct relay *r)
 {
-	struct served_url	 url;
-	struct answer		 a = { 0 };
-	char			*id = NULL;
+	struct served_url url;
+	struct answer a = {};
+	SCOPED_TEXT char *id = NULL;
 
 	if (strcmp(r->request.method, "POST") == 0 && provider_read_url(
 	    r->provider, "POST", r->request.url, &url) && url.id == NULL &&
@@ -178,7 +188,6 @@ note_object(struct relay *r)
 	    forward_object(r->provider, &a, &id) == 0)
 		recording_set_object(&r->file, id);
 	mem_free(a.headers);
-	mem_free(id);
 }
 
 /* A poll's response may link to the files of its result. */
@@ -309,8 +318,8 @@ relay_run(const struct conf *conf, const struct relay_order *order)
 	    event_base_once(r.base, r.fds[FD_SIGNAL], EV_READ, on_caller_gone,
 	    r.base, NULL) != 0 || http_new(r.base, r.provider, &http) != 0 ||
 	    http_start(http, HTTP_RELAY, &request, &r.call) != 0) {
-		log_warnx("a free request was not sent: %s", error != NULL ?
-		    error : "out of resources");
+		log_warnx("a free request was not sent: %s",
+		    text_or(error, "out of resources"));
 		_exit(EXIT_CODE_FAILED);
 	}
 	(void)event_base_dispatch(r.base);

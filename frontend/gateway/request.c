@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "conf/runs.h"
+#include "common/choice.h"
 #include "common/mem.h"
 #include "provider/forward.h"
 #include "provider/protected_host.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/run/adopted_key.h"
@@ -16,11 +18,14 @@ static bool
 is_passed(const struct gateway *g, struct evhttp_request *request,
     struct spool *spool, struct route *ret)
 {
-	struct route_query	 q = { .request = request,
-				    .url = evhttp_request_get_uri(request) };
-	struct order		 order = { .spool = spool };
-	enum route_result	 found = g->conf->gateway.npass > 0 ?
-				    route_find(g, &q, ret) : ROUTE_NO_PATH;
+	struct route_query q = { .request = request,
+	    .url = evhttp_request_get_uri(request) };
+	struct order order = { .spool = spool };
+
+	if (g->conf->gateway.npass == 0)
+		return false;
+
+	enum route_result found = route_find(g, &q, ret);
 
 	if (found == ROUTE_AMBIGUOUS && order_read(&order, request, ret) == 0) {
 		q.model = order.model;
@@ -45,7 +50,7 @@ origin_of(const struct call *c)
 		return mem_strdup(public_url);
 	if (host == NULL)
 		host = c->gateway->service->listen;
-	return mem_printf("http%s://%.*s", is_tls ? "s" : "",
+	return mem_printf("http%s://%.*s", text_if(is_tls, "s"),
 	    (int)text_valid_len(host, strlen(host)), host);
 }
 
@@ -121,41 +126,44 @@ static enum key_check
 authenticate(const struct gateway *g, struct evhttp_request *request,
     const char *uri, const struct run_call *run, struct sender *ret)
 {
-	const char	*target = header_find(request, TARGET_HEADER);
-	char		*url = mem_strdup(target != NULL ? target : uri);
-	char		*key = url != NULL ? credential_take(request, url) :
-			    NULL;
-	enum key_check	 check = KEY_TOO_NEW;
+	SCOPED_TEXT char *url =
+	    mem_strdup(text_or(header_find(request, TARGET_HEADER), uri));
 
-	if (key != NULL) {
-		char	*vendor = strstr(key, PLACEHOLDER_INFIX);
-
-		if (vendor != NULL && g->conf->gateway.owner != NULL)
-			*vendor = '\0';
-		check = keys_check(g, key, ret->client);
-	}
-	if (key != NULL && ticket_link_is_valid(g, run, url)) {
-		(void)strlcpy(ret->client, g->conf->gateway.owner, CLIENT_MAX);
-		check = KEY_VALID;
-	}
-	ret->key_kind = check == KEY_UNKNOWN && run->name[0] != '\0' ?
-	    keys_find_vendor(g, key, url) : NULL;
-	if (ret->key_kind != NULL || (check == KEY_UNKNOWN &&
-	    is_replayed(g, run, url))) {
-		(void)strlcpy(ret->client, g->conf->gateway.owner, CLIENT_MAX);
-		check = KEY_VALID;
-	}
+	ret->key_kind = NULL;
 	ret->vendor_key = NULL;
+	ret->url = NULL;
+	if (url == NULL)
+		return KEY_TOO_NEW;
+
+	SCOPED_TEXT char *key = credential_take(request, url);
+
+	if (key == NULL)
+		return KEY_TOO_NEW;
+
+	char *vendor = strstr(key, PLACEHOLDER_INFIX);
+
+	if (vendor != NULL && g->conf->gateway.owner != NULL)
+		*vendor = '\0';
+
+	enum key_check check = keys_check(g, key, ret->client);
+
+	if (ticket_link_is_valid(g, run, url)) {
+		(void)strlcpy(ret->client, g->conf->gateway.owner, CLIENT_MAX);
+		check = KEY_VALID;
+	}
+	if (check == KEY_UNKNOWN && run->name[0] != '\0')
+		ret->key_kind = keys_find_vendor(g, key, url);
+	if (ret->key_kind != NULL ||
+	    (check == KEY_UNKNOWN && is_replayed(g, run, url))) {
+		(void)strlcpy(ret->client, g->conf->gateway.owner, CLIENT_MAX);
+		check = KEY_VALID;
+	}
 	if (check == KEY_NO_CLIENTS && is_vendors_url(url))
 		ret->vendor_key = keys_find_any_vendor(g, key);
 	if (ret->vendor_key != NULL)
 		check = KEY_VALID;
-	mem_free(key);
-	if (check != KEY_VALID) {
-		mem_free(url);
-		url = NULL;
-	}
-	ret->url = url;
+	if (check == KEY_VALID)
+		ret->url = scope_take(&url);
 	return check;
 }
 
@@ -196,10 +204,14 @@ static void
 refuse_key(struct gateway *g, struct evhttp_request *request,
     const struct run_call *run, enum key_check check, const char *client)
 {
+	const char *cause = "no_such_client";
+
+	if (check == KEY_TOO_NEW)
+		cause = "overloaded";
+	else if (lacks_credential(request))
+		cause = "no_credential";
 	if (!unlisted_path_is_trace(evhttp_request_get_uri(request)))
-		count_request(g, run, "", check == KEY_TOO_NEW ? "overloaded" :
-		    lacks_credential(request) ? "no_credential" :
-		    "no_such_client", "");
+		count_request(g, run, "", cause, "");
 	if (check == KEY_TOO_NEW)
 		answer_send_error(request, 503, "overloaded", "This connection "
 		    "is older than the key. Retry.");
@@ -277,9 +289,10 @@ count_early(struct gateway *g, struct evhttp_request *request,
 	const char	*rest = run_parse(g, evhttp_request_get_uri(request),
 			    &run);
 
-	if (rest != NULL && rest[0] == '/')
-		count_request(g, &run, "", cause, strcmp(cause, "too_large") ==
-		    0 ? count_account(g, rest) : "");
+	if (rest == NULL || rest[0] != '/')
+		return;
+	count_request(g, &run, "", cause,
+	    text_if(strcmp(cause, "too_large") == 0, count_account(g, rest)));
 }
 
 void
@@ -327,8 +340,8 @@ request_receive(struct gateway *g, struct evhttp_request *request,
 
 	if (!rules.is_in_memory && !intake_is_short(request)) {
 		rest = run_parse(g, uri, &run);
-		check = authenticate(g, request, rest != NULL ? rest : uri,
-		    &run, &from);
+		check = authenticate(g, request, text_or(rest, uri), &run,
+		    &from);
 		if (check == KEY_VALID && run_is_owned(g, &run, from.client))
 			rules.max = GATEWAY_UPLOAD_MAX;
 		if (check == KEY_VALID && api_is_upload(from.url))

@@ -9,6 +9,8 @@
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "provider/forward.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/run/adopted_key.h"
@@ -30,29 +32,30 @@ asks_for_models(const struct call *c)
 static bool
 send_models(struct call *c)
 {
-	struct evbuffer	*out;
+	if (!asks_for_models(c))
+		return false;
 
-	if (!asks_for_models(c) || (out = evbuffer_new()) == NULL)
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+
+	if (out == NULL)
 		return false;
 	routes_put_models(c->gateway, c->url, out);
 	caller_send_json(&c->caller, 200, out);
-	evbuffer_free(out);
 	return true;
 }
 
 static void
 refuse_route(struct call *c, const struct route_query *q, enum route_result why)
 {
-	struct buf	 b;
+	SCOPED_BUF struct buf text = { .max = 1 << 16 };
 
 	if (send_models(c))
 		return;
-	buf_init(&b, 1 << 16);
-	routes_explain(c->gateway, q, why, &b);
-	caller_fail(&c->caller, 404, why == ROUTE_NO_PATH ||
-	    why == ROUTE_OTHER_VENDOR ? "no_such_path" : "no_such_model",
-	    buf_text(&b));
-	buf_done(&b);
+	routes_explain(c->gateway, q, why, &text);
+	if (why == ROUTE_NO_PATH || why == ROUTE_OTHER_VENDOR)
+		caller_fail(&c->caller, 404, "no_such_path", buf_text(&text));
+	else
+		caller_fail(&c->caller, 404, "no_such_model", buf_text(&text));
 }
 
 static void
@@ -76,9 +79,11 @@ refuse_body(struct call *c, int rc)
 	else if (rc == PO_EPERM)
 		caller_fail(&c->caller, 400, "bad_input", "Idempotency-Key and "
 		    "the x-payonce headers must be UTF-8.");
+	else if (c->type == CALL_API)
+		caller_fail(&c->caller, 400, "bad_input",
+		    "The body must be a JSON object.");
 	else
-		caller_fail(&c->caller, 400, "bad_input", c->type == CALL_API ?
-		    "The body must be a JSON object." : "The body must be a "
+		caller_fail(&c->caller, 400, "bad_input", "The body must be a "
 		    "JSON object, or a form of at most 2000 parts with "
 		    "names of at most 1024 bytes.");
 }
@@ -103,25 +108,40 @@ preferred_wait_ms(struct evhttp_request *request)
 	return (int64_t)seconds * 1000;
 }
 
+/* The customer of a call that names none, or NULL. */
+static const char *
+default_customer(const struct call *c)
+{
+	if (c->rights != NULL && c->rights->customer != NULL)
+		return c->rights->customer;
+	if (c->gateway->clients.are_required)
+		return c->client;
+	return NULL;
+}
+
 static int
 prepare_paid(struct call *c)
 {
-	struct order	*o = &c->order;
-	const char	*customer = c->rights != NULL && c->rights->customer !=
-			    NULL ? c->rights->customer :
-			    c->gateway->clients.are_required ? c->client : NULL;
-	int		 rc;
+	struct order *o = &c->order;
 
 	if (o->size > (run_is_owned(c->gateway, &c->run, c->client) ?
 	    GATEWAY_UPLOAD_MAX : FORWARD_BODY_MAX))
 		return PO_ENOMEM;
 	buf_init(&o->rivals, GATEWAY_INPUT_MAX);
-	rc = order_fit(o, c->caller.request, &c->route, c->client, customer);
-	if (rc != 0 || (rc = identity_compute(c)) != 0 ||
-	    (rc = content_collect(c)) != 0 ||
-	    (rc = route_put_rivals(c->gateway, &c->route, &o->rivals)) != 0 ||
-	    (rc = order_pack(o, c->caller.request, &c->route, c->token,
-	    NULL)) != 0)
+
+	int rc = order_fit(o, c->caller.request, &c->route, c->client,
+	    default_customer(c));
+
+	if (rc != 0)
+		return rc;
+	if ((rc = identity_compute(c)) != 0)
+		return rc;
+	if ((rc = content_collect(c)) != 0)
+		return rc;
+	if ((rc = route_put_rivals(c->gateway, &c->route, &o->rivals)) != 0)
+		return rc;
+	rc = order_pack(o, c->caller.request, &c->route, c->token, NULL);
+	if (rc != 0)
 		return rc;
 	c->paid.is_async = !provider_is_awaited(c->route.provider,
 	    buf_text(&o->body), buf_left(&o->body));
@@ -156,9 +176,11 @@ read_unlisted(struct call *c)
 	order_done(&c->order);
 	c->order.digest[0] = '\0';
 	rc = order_read_any(&c->order, c->caller.request, &c->route);
-	if (rc == 0)
-		rc = ticket_examine(c);
-	return rc != 0 ? rc : prepare_paid(c);
+	if (rc != 0)
+		return rc;
+	if ((rc = ticket_examine(c)) != 0)
+		return rc;
+	return prepare_paid(c);
 }
 
 static bool
@@ -246,22 +268,31 @@ read_provider_call(struct call *c)
 static int
 decode(struct call *c)
 {
-	const char	*encoding = header_encoding(c->caller.request);
-	struct order	*o = &c->order;
-	int		 rc = encoding == NULL ? 0 : decode_spool(&o->spool,
-			    encoding, c->gateway->bodies, FORWARD_BODY_MAX);
+	const char *encoding = header_encoding(c->caller.request);
+	struct order *o = &c->order;
+	int rc = 0;
 
+	if (encoding != NULL)
+		rc = decode_spool(&o->spool, encoding, c->gateway->bodies,
+		    FORWARD_BODY_MAX);
 	o->size = o->spool->len;
 	memcpy(c->token, o->spool->name, sizeof(c->token));
-	return rc == PO_ERANGE ? PO_ENOMEM : rc == PO_EINVAL ? PO_ECORRUPT : rc;
+	if (rc == PO_ERANGE)
+		return PO_ENOMEM;
+	if (rc == PO_EINVAL)
+		return PO_ECORRUPT;
+	return rc;
 }
 
 static void
 examine(struct call *c)
 {
-	if (c->order.spool == NULL || (c->error = decode(c)) == 0)
-		c->error = c->type == CALL_API ? api_read(c) :
-		    read_provider_call(c);
+	if (c->order.spool == NULL || (c->error = decode(c)) == 0) {
+		if (c->type == CALL_API)
+			c->error = api_read(c);
+		else
+			c->error = read_provider_call(c);
+	}
 	if (c->order.spool != NULL)
 		spool_unmap(c->order.spool);
 }
@@ -270,8 +301,12 @@ examine(struct call *c)
 static void
 admit_paid(struct call *c)
 {
-	c->run.step = c->route.is_unlisted || c->run.former != NULL ?
-	    RUN_ROUTE : c->run.name[0] != '\0' ? RUN_TAKE : RUN_NONE;
+	if (c->route.is_unlisted || c->run.former != NULL)
+		c->run.step = RUN_ROUTE;
+	else if (c->run.name[0] != '\0')
+		c->run.step = RUN_TAKE;
+	else
+		c->run.step = RUN_NONE;
 	/* For run_awaits_stream() in SQL. */
 	if (c->order.is_stream && !paid_call_awaits_result(c))
 		count_request(c->gateway, &c->run, c->client, "streamed",

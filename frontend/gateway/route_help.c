@@ -3,7 +3,10 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/gateway/gateway.h"
 
@@ -14,35 +17,43 @@
 static char *
 path_below(const struct gateway *g, const struct conf_kind *k, const char *url)
 {
-	const bool	 is_prefixed = conf_has_prefix(g->conf, k, url);
-	char		*bare = is_prefixed ? conf_bare_url(k, url, false) :
-			    mem_strdup(url);
-	const char	*rest = bare != NULL ? provider_path(k->api, bare) :
-			    NULL;
-	char		*path = rest != NULL && (is_prefixed || rest != bare) &&
-			    rest[0] == '/' && rest[1] != '\0' ?
-			    mem_strdup(rest) : NULL;
+	const bool is_prefixed = conf_has_prefix(g->conf, k, url);
+	SCOPED_TEXT char *bare = NULL;
 
-	mem_free(bare);
-	return path;
+	if (is_prefixed)
+		bare = conf_bare_url(k, url, false);
+	else
+		bare = mem_strdup(url);
+	if (bare == NULL)
+		return NULL;
+
+	const char *rest = provider_path(k->api, bare);
+
+	if (rest == NULL || (!is_prefixed && rest == bare))
+		return NULL;
+	if (rest[0] != '/' || rest[1] == '\0')
+		return NULL;
+	return mem_strdup(rest);
 }
 
 /* The first kind of the one account that an unknown path can be meant for. */
 static const struct conf_kind *
 find_addressee(const struct gateway *g, const struct route_query *q)
 {
-	const struct conf_kind	*k, *best = NULL;
-	char			*path;
-	size_t			 i;
-	int			 sign, best_sign = -1;
-	bool			 is_tied = false;
+	const struct conf_kind *best = NULL;
+	int best_sign = -1;
+	bool is_tied = false;
 
-	for (i = 0; i < g->conf->nkinds; i++) {
-		k = &g->conf->kinds[i];
-		if (g->served[i] == NULL ||
-		    (path = path_below(g, k, q->url)) == NULL)
+	for (size_t i = 0; i < g->conf->nkinds; i++) {
+		if (g->served[i] == NULL)
 			continue;
-		mem_free(path);
+
+		const struct conf_kind *k = &g->conf->kinds[i];
+		SCOPED_TEXT char *path = path_below(g, k, q->url);
+		int sign;
+
+		if (path == NULL)
+			continue;
 		if (conf_has_prefix(g->conf, k, q->url))
 			sign = SIGN_VERSION + 1;
 		else if (route_is_for_other(g, k->api, q->request))
@@ -64,23 +75,24 @@ static void
 put_allowance(const struct gateway *g, const struct route_query *q,
     struct buf *out)
 {
-	const struct conf_kind	*k = find_addressee(g, q);
-	const struct desc_item	*item;
-	char			*path;
-	size_t			 i;
+	const struct conf_kind *k = find_addressee(g, q);
 
-	if (k == NULL || (path = path_below(g, k, q->url)) == NULL)
+	if (k == NULL)
 		return;
-	item = desc_find(conf_find_provider(g->conf, k->provider)->desc,
-	    "gateway.free");
+
+	SCOPED_TEXT char *path = path_below(g, k, q->url);
+	const struct desc_item *item = desc_find(
+	    conf_find_provider(g->conf, k->provider)->desc, "gateway.free");
+
+	if (path == NULL)
+		return;
 	(void)buf_printf(out, "If this request costs nothing, allow it in "
 	    "payonce.conf: provider %s { gateway { free = {", k->provider);
-	for (i = 0; item != NULL && i < item->nvalues; i++)
+	for (size_t i = 0; item != NULL && i < item->nvalues; i++)
 		(void)buf_printf(out, "'%s', ", item->values[i]);
 	(void)buf_printf(out, "'%s %.*s'} } } (write {id} for the id of an "
 	    "object). ", gateway_method(q->request), (int)strcspn(path, "?'"),
 	    path);
-	mem_free(path);
 }
 
 /* Whether the account of a kind has the path; ret is its route then. */
@@ -114,7 +126,7 @@ put_prefixes(const struct gateway *g, const struct route_query *q,
 		    (q != NULL && !account_has_path(g, k, q, &r)))
 			continue;
 		(void)buf_printf(out, "%s/%s%s", comma, k->prefix,
-		    r.is_prefixed ? "" : conf_prefix_version(k));
+		    text_if(!r.is_prefixed, conf_prefix_version(k)));
 		comma = ", ";
 	}
 	if (comma[0] == '\0')
@@ -137,9 +149,11 @@ routes_explain(const struct gateway *g, const struct route_query *q,
 		return;
 	}
 	if (why != ROUTE_NO_KIND) {
-		(void)buf_puts(out, why == ROUTE_AMBIGUOUS ? "Several accounts "
-		    "have this path" : "The request's version header is that "
-		    "of a vendor for which no kind has this path");
+		if (why == ROUTE_AMBIGUOUS)
+			(void)buf_puts(out, "Several accounts have this path");
+		else
+			(void)buf_puts(out, "The request's version header is "
+			    "that of a vendor for which no kind has this path");
 		(void)buf_puts(out, ", so nothing was sent. Put the account's "
 		    "prefix in the base URL: ");
 		put_prefixes(g, q, out);
@@ -148,37 +162,35 @@ routes_explain(const struct gateway *g, const struct route_query *q,
 	if (q->model != NULL)
 		(void)buf_printf(out, "No kind takes the model %.200s at this "
 		    "path%s. Add models = {'%.200s'} or a pattern to a kind in "
-		    "payonce.conf.", q->model, why == ROUTE_NO_KIND ?
-		    ", so nothing was sent" : "", q->model);
+		    "payonce.conf.", q->model,
+		    text_if(why == ROUTE_NO_KIND, ", so nothing was sent"),
+		    q->model);
 }
 
 int
 routes_list(const struct gateway *g, struct buf *out)
 {
-	const struct conf_kind	*k;
-	const struct provider	*p;
-	struct task_context	 task = { .key = "-", .own_id = "-",
-	    .idem_key = "-", .input = "{}", .input_len = 2 };
-	struct request		 request;
-	char			*error = NULL;
-	const char		*path;
-	size_t			 i;
-	int			 n = 0;
+	struct task_context task = { .key = "-", .own_id = "-", .idem_key = "-",
+	    .input = "{}", .input_len = 2 };
+	int n = 0;
 
-	for (i = 0; i < g->conf->nkinds; i++) {
-		k = &g->conf->kinds[i];
-		task.model = k->model != NULL ? k->model : "MODEL";
-		if ((p = g->served[i]) == NULL ||
-		    provider_build_submit(p, &task, &request, &error) != 0) {
-			mem_free(error);
-			error = NULL;
+	for (size_t i = 0; i < g->conf->nkinds; i++) {
+		const struct conf_kind *k = &g->conf->kinds[i];
+		SCOPED_TEXT char *error = NULL;
+		struct request request;
+
+		task.model = text_or(k->model, "MODEL");
+		if (g->served[i] == NULL || provider_build_submit(g->served[i],
+		    &task, &request, &error) != 0)
 			continue;
-		}
-		path = strchr(strstr(request.url, "://") + 3, '/');
-		(void)buf_printf(out, "%sPOST %s%s", n++ > 0 ? ", " : "",
-		    path != NULL ? path : "/", path != NULL &&
-		    pass_find(g, k, path) != NULL ? " (passed on: each call "
-		    "is paid, also one that is sent again)" : "");
+
+		const char *path = strchr(strstr(request.url, "://") + 3, '/');
+
+		(void)buf_printf(out, "%sPOST %s", text_if(n++ > 0, ", "),
+		    text_or(path, "/"));
+		if (path != NULL && pass_find(g, k, path) != NULL)
+			(void)buf_puts(out, " (passed on: each call is paid, "
+			    "also one that is sent again)");
 		request_done(&request);
 	}
 	return n;
@@ -216,19 +228,25 @@ void
 routes_put_models(const struct gateway *g, const char *url,
     struct evbuffer *out)
 {
-	const char	*comma = "";
-	size_t		 i;
+	SCOPED_BUF struct buf json = { .max = 64 << 20 };
 
-	(void)evbuffer_add_printf(out, "{\"object\":\"list\","
-	    "\"has_more\":false,\"data\":[");
-	for (i = 0; i < g->conf->nkinds; i++) {
+	jout_object(&json, NULL);
+	jout_string(&json, "object", "list");
+	jout_bool(&json, "has_more", false);
+	jout_array(&json, "data");
+	for (size_t i = 0; i < g->conf->nkinds; i++) {
 		if (!is_listed(g, i, url) || is_told(g, i, url))
 			continue;
-		(void)evbuffer_add_printf(out, "%s{\"id\":\"%s\",\"object\":"
-		    "\"model\",\"type\":\"model\",\"created\":0,"
-		    "\"owned_by\":\"payonce\"}", comma,
-		    g->conf->kinds[i].model);
-		comma = ",";
+		jout_object(&json, NULL);
+		jout_string(&json, "id", g->conf->kinds[i].model);
+		jout_string(&json, "object", "model");
+		jout_string(&json, "type", "model");
+		jout_int(&json, "created", 0);
+		jout_string(&json, "owned_by", "payonce");
+		jout_end_object(&json);
 	}
-	(void)evbuffer_add_printf(out, "]}\n");
+	jout_end_array(&json);
+	jout_end_object(&json);
+	if (buf_status(&json) == 0)
+		(void)evbuffer_add_printf(out, "%s\n", buf_text(&json));
 }

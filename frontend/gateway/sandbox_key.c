@@ -9,6 +9,7 @@
 
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/statedir/sandbox.h"
 #include "conf/conf.h"
 #include "frontend/gateway/gateway.h"
@@ -22,20 +23,19 @@
 static bool
 read_account(const char *secrets_dir, struct account *ret)
 {
-	char	*key = sandbox_read_key(secrets_dir), *header = NULL;
-	char	 digest[SHA256_TEXT] = "";
-	bool	 is_read;
+	SCOPED_TEXT char *key = sandbox_read_key(secrets_dir);
 
+	if (key == NULL)
+		return false;
+
+	SCOPED_TEXT char *header = mem_printf("Bearer %s", key);
+	char digest[SHA256_TEXT];
+
+	if (header == NULL || sha256_text(header, strlen(header), digest) != 0)
+		return false;
 	*ret = (struct account){ .is_bound = false };
-	if (key != NULL)
-		header = mem_printf("Bearer %s", key);
-	is_read = header != NULL &&
-	    sha256_text(header, strlen(header), digest) == 0 &&
-	    sha256_text(key, strlen(key), ret->hash) == 0;
 	(void)snprintf(ret->name, sizeof(ret->name), "%.12s", digest);
-	mem_free(header);
-	mem_free(key);
-	return is_read;
+	return sha256_text(key, strlen(key), ret->hash) == 0;
 }
 
 /*

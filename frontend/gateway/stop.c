@@ -10,6 +10,7 @@
 
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 
 enum {
@@ -20,17 +21,16 @@ enum {
 static bool
 host_is_stopping(const struct gateway *g)
 {
-	char		*path = mem_printf("%s/host_id", g->conf->state_dir);
-	struct flock	 lock = { .l_type = F_WRLCK };
-	int		 fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) :
-			    -1;
-	const bool	 is_locked = fd != -1 &&
-			    fcntl(fd, F_GETLK, &lock) == 0 &&
-			    lock.l_type != F_UNLCK;
+	SCOPED_TEXT char *path = mem_printf("%s/host_id", g->conf->state_dir);
 
-	fd_close(&fd);
-	mem_free(path);
-	return is_locked;
+	if (path == NULL)
+		return false;
+
+	SCOPED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+	struct flock lock = { .l_type = F_WRLCK };
+
+	return fd != -1 && fcntl(fd, F_GETLK, &lock) == 0 &&
+	    lock.l_type != F_UNLCK;
 }
 
 bool

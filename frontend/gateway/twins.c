@@ -6,7 +6,9 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 
 enum { FAILED_MS = 120000 };	/* an SDK obeys a Retry-After of a minute */
@@ -54,16 +56,16 @@ read_try(struct call *c)
 {
 	const struct order	*o = &c->order;
 	const int64_t		 number = header_try(c->caller.request);
-	char			*text;
 
 	if (number == 0 || o->key != NULL || c->preloaded.origin[0] != '\0')
 		return;
-	text = mem_printf("%s %s/%s/%s", o->identity, c->run.name,
-	    c->run.attempt, o->customer != NULL ? o->customer : "");
+
+	SCOPED_TEXT char *text = mem_printf("%s %s/%s/%s", o->identity,
+	    c->run.name, c->run.attempt, text_or_empty(o->customer));
+
 	if (text != NULL &&
 	    sha256_text(text, strlen(text), c->paid.try.request) == 0)
 		c->paid.try.number = number;
-	mem_free(text);
 }
 
 static bool

@@ -6,6 +6,7 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/gateway/gateway.h"
 
 /* A new key must not free its client from the limit. */
@@ -27,30 +28,38 @@ static int
 set_limit(struct cli *cli, const struct conf *conf, const char *name,
     const char *limit)
 {
-	const struct conf_client	*c = conf_find_client(conf, name);
-	const char			*params[] = { c != NULL &&
-	    c->customer != NULL ? c->customer : name, limit };
-	PGresult			*set, *res = NULL;
-	int				 rc;
+	const struct conf_client *c = conf_find_client(conf, name);
+	const char *customer = name;
 
+	if (c != NULL && c->customer != NULL)
+		customer = c->customer;
 	if (num_decimal_check(limit) != 0 || limit[0] == '-')
 		return cli_usage(cli, "--limit takes an amount such as 20 or "
 		    "0.50, not \"%s\"", limit);
-	if ((rc = db_open(cli)) != 0)
+
+	const int rc = db_open(cli);
+
+	if (rc != 0)
 		return rc;
-	if ((set = db_query(cli, "SELECT payonce.set_customer_limit($1, $2)", 2,
-	    params)) != NULL)
-		res = db_query(cli, "SELECT concat_ws(' ', hard, currency, "
-		    "CASE per WHEN 'ever' THEN 'in all' ELSE 'a ' || per END) "
-		    "AS text FROM payonce.budget WHERE name = $1", 1,
-		    (const char *[]){ PQgetvalue(set, 0, 0) });
+
+	SCOPED_ROWS PGresult *set = db_query(cli,
+	    "SELECT payonce.set_customer_limit($1, $2)", 2,
+	    (const char *[]){ customer, limit });
+
+	if (set == NULL)
+		return EXIT_CODE_FAILED;
+
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT concat_ws(' ', hard, "
+	    "currency, CASE per WHEN 'ever' THEN 'in all' ELSE 'a ' || per "
+	    "END) AS text FROM payonce.budget WHERE name = $1", 1,
+	    (const char *[]){ PQgetvalue(set, 0, 0) });
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
 	if (PQntuples(res) > 0)
-		(void)printf("The customer %s may spend %s.\n", params[0],
+		(void)printf("The customer %s may spend %s.\n", customer,
 		    db_text(res, 0, "text"));
-	rc = res != NULL ? 0 : EXIT_CODE_FAILED;
-	PQclear(set);
-	PQclear(res);
-	return rc;
+	return 0;
 }
 
 /* The limit comes first, so that no key exists without it. */
@@ -67,13 +76,15 @@ add_client(struct cli *cli, const struct conf *conf, const char *name,
 		    "place of one for the gateway");
 		return EXIT_CODE_CONFIG;
 	}
-	if ((rc = accounts_check_name(cli, name)) != 0 ||
-	    (limit != NULL && (rc = set_limit(cli, conf, name, limit)) != 0))
+	if ((rc = accounts_check_name(cli, name)) != 0)
 		return rc;
-	rc = limit != NULL || is_bound(conf, name) ?
-	    accounts_add_bound(cli, conf->secrets_dir, name, key) :
-	    accounts_add(cli, conf->secrets_dir, "gateway", name, false,
-	    password, key);
+	if (limit != NULL && (rc = set_limit(cli, conf, name, limit)) != 0)
+		return rc;
+	if (limit != NULL || is_bound(conf, name))
+		rc = accounts_add_bound(cli, conf->secrets_dir, name, key);
+	else
+		rc = accounts_add(cli, conf->secrets_dir, "gateway", name,
+		    false, password, key);
 	if (rc == 0)
 		(void)printf("%s buys with this API key, which is not shown "
 		    "again: %s\nFrom the next `payonce reload` on the gateway "
@@ -111,8 +122,10 @@ cmd_gateway(struct cli *cli, int argc, char **argv)
 		return monitor_run(cli, &s);
 	if ((conf = db_conf(cli, "correct the file", "give -c FILE")) == NULL)
 		return EXIT_CODE_FAILED;
-	rc = add != NULL ? add_client(cli, conf, add, limit) :
-	    accounts_remove(cli, conf->secrets_dir, "gateway", revoke);
+	if (add != NULL)
+		rc = add_client(cli, conf, add, limit);
+	else
+		rc = accounts_remove(cli, conf->secrets_dir, "gateway", revoke);
 	conf_free(&conf);
 	return rc;
 }

@@ -8,6 +8,7 @@
 
 #include "common/err.h"
 #include "common/jtext.h"
+#include "common/scope.h"
 #include "frontend/gateway/http/spool.h"
 
 enum {
@@ -42,9 +43,12 @@ string_end(struct spool *body, const char *quote)
 static int
 put_omitted(struct abridger *a, const char *from, size_t kept, const char *to)
 {
-	return buf_printf(&a->text, "\"%.*s", (int)kept, from) == 0 &&
-	    spool_put_omitted(a->body, from + kept, (size_t)(to - from) - kept,
-	    &a->text) == 0 ? buf_putc(&a->text, '"') : PO_ENOMEM;
+	if (buf_printf(&a->text, "\"%.*s", (int)kept, from) != 0)
+		return PO_ENOMEM;
+	if (spool_put_omitted(a->body, from + kept, (size_t)(to - from) - kept,
+	    &a->text) != 0)
+		return PO_ENOMEM;
+	return buf_putc(&a->text, '"');
 }
 
 static int
@@ -89,29 +93,35 @@ put_mark(struct abridger *a, const char *at)
 	return buf_putc(&a->text, *at);
 }
 
+static void
+abridger_done(struct abridger *a)
+{
+	buf_done(&a->text);
+}
+
 int
 abridge_json(struct spool *body, struct buf *out,
     int (*on_string)(void *, const char *, size_t), void *arg)
 {
-	struct abridger	 a = { .body = body };
-	const char	*at, *next, *end = body->at + body->len;
-	int		 rc = 0;
+	SCOPED(abridger_done) struct abridger a = { .body = body,
+	    .text.max = TEXT_MAX };
+	const char *end = body->at + body->len;
 
-	buf_init(&a.text, TEXT_MAX);
-	for (at = body->at; rc == 0 && at < end; at = next) {
+	for (const char *at = body->at, *next; at < end; at = next) {
+		int rc;
+
 		spool_pass(body, at);
-		next = *at == '"' ? string_end(body, at) : at + 1;
-		if (next == NULL)
-			rc = PO_EINVAL;
-		else if (*at != '"')
+		next = at + 1;
+		if (*at != '"')
 			rc = put_mark(&a, at);
+		else if ((next = string_end(body, at)) == NULL)
+			rc = PO_EINVAL;
 		else if (a.cut_at == NULL)
 			rc = put_string(&a, at, next);
 		else
 			rc = on_string(arg, at, (size_t)(next - at));
+		if (rc != 0)
+			return rc;
 	}
-	if (rc == 0)
-		rc = jtext_clean(buf_text(&a.text), buf_left(&a.text), out);
-	buf_done(&a.text);
-	return rc;
+	return jtext_clean(buf_text(&a.text), buf_left(&a.text), out);
 }

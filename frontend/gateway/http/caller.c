@@ -69,8 +69,9 @@ is_received(const struct caller *c)
 	if (info.tcpi_state == TCP_CLOSE || (poll(&p, 1, 0) > 0 &&
 	    (p.revents & (POLLERR | POLLHUP)) != 0))
 		return false;
-	return ioctl(p.fd, SIOCOUTQ, &left) == 0 ? left == 0 :
-	    info.tcpi_unacked == 0;
+	if (ioctl(p.fd, SIOCOUTQ, &left) == 0)
+		return left == 0;
+	return info.tcpi_unacked == 0;
 }
 
 static void
@@ -82,8 +83,12 @@ on_close(struct evhttp_connection *connection, void *arg)
 	(void)connection;
 	if (c->state != CALLER_WRITTEN)
 		c->quiet_at = mono_add_ms(mono_now(), RETRY_MS);
-	c->state = !is_received(c) ? CALLER_UNDELIVERED : c->has_stop ?
-	    CALLER_STOPPED : CALLER_DELIVERED;
+	if (!is_received(c))
+		c->state = CALLER_UNDELIVERED;
+	else if (c->has_stop)
+		c->state = CALLER_STOPPED;
+	else
+		c->state = CALLER_DELIVERED;
 	c->connection = NULL;
 	answer_drop(c->request, is_begun);
 	c->request = NULL;

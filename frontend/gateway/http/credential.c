@@ -4,11 +4,14 @@
  * AWS's SDKs sign each try anew.  The signature is not verified: the access key
  * id takes the place of the API key.
  */
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 
+#include "common/choice.h"
 #include "common/codec.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/gateway.h"
 
 char *
@@ -55,22 +58,20 @@ credential_take(struct evhttp_request *request, char *url)
 	    "X-Amz-Content-Sha256", "X-Amz-Date", "X-Amz-Expires",
 	    "X-Amz-Region-Set", "X-Amz-Security-Token", "X-Amz-Signature",
 	    "X-Amz-SignedHeaders" };
-	const char	*header = header_key(request), *scope;
-	char		*google = url_take_parameter(url, "key"), *key;
-	char		*aws = url_take_parameter(url, "X-Amz-Credential");
-	size_t		 i;
+	const char *header = header_key(request);
+	SCOPED_TEXT char *google = url_take_parameter(url, "key");
+	SCOPED_TEXT char *aws = url_take_parameter(url, "X-Amz-Credential");
 
-	for (i = 0; i < sizeof(presigned) / sizeof(*presigned); i++)
+	for (size_t i = 0; i < countof(presigned); i++)
 		mem_free(url_take_parameter(url, presigned[i]));
-	if (header != NULL && strncasecmp(header, "AWS4-", 5) == 0 &&
-	    (scope = strstr(header, "Credential=")) != NULL)
-		key = access_key_id(scope + strlen("Credential="));
-	else if (header == NULL && aws != NULL)
-		key = access_key_id(aws);
-	else
-		key = mem_strdup(header != NULL ? header : google != NULL ?
-		    google : "");
-	mem_free(google);
-	mem_free(aws);
-	return key;
+	if (header == NULL && aws != NULL)
+		return access_key_id(aws);
+	if (header == NULL)
+		return mem_strdup(text_or_empty(google));
+
+	const char *scope = strstr(header, "Credential=");
+
+	if (strncasecmp(header, "AWS4-", 5) == 0 && scope != NULL)
+		return access_key_id(scope + strlen("Credential="));
+	return mem_strdup(header);
 }

@@ -103,8 +103,11 @@ decode_spool(struct spool **sp, const char *encoding, const char *dir,
 		(void)inflateEnd(&d->zlib);
 	}
 	mem_free(d);
-	spool_free(rc == 0 ? sp : &to);
-	if (rc == 0)
-		*sp = to;
-	return rc;
+	if (rc != 0) {
+		spool_free(&to);
+		return rc;
+	}
+	spool_free(sp);
+	*sp = to;
+	return 0;
 }

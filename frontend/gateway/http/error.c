@@ -7,9 +7,12 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/jout.h"
+#include "common/scope.h"
 #include "common/text.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 
-enum { TEXT_MAX = 64 << 20 };
+enum { TEXT_MAX = 256 << 20 };	/* an error has its message three times */
 
 void
 answer_add_header(struct evhttp_request *request, const char *name,
@@ -29,6 +32,15 @@ answer_disable_buffering(struct evhttp_request *request)
 		answer_add_header(request, "X-Accel-Buffering", "no");
 }
 
+/* Sends the JSON as a line, unless a part of it is missing. */
+static void
+add_line(struct evbuffer *out, struct buf *json)
+{
+	buf_putc(json, '\n');
+	if (buf_status(json) == 0)
+		(void)evbuffer_add(out, buf_head(json), buf_left(json));
+}
+
 /*
  * OpenAI's clients read error.code, Anthropic's the two types, Replicate's
  * title, detail and status, fal's message and detail.
@@ -37,19 +49,22 @@ void
 answer_put_error(struct evbuffer *out, int status, const char *code,
     const char *message)
 {
-	struct buf	 name, text;
+	SCOPED_BUF struct buf json = { .max = TEXT_MAX };
 
-	buf_init(&name, TEXT_MAX);
-	buf_init(&text, TEXT_MAX);
-	if (text_put_json(&name, code, strlen(code)) == 0 &&
-	    text_put_json(&text, message, strlen(message)) == 0)
-		(void)evbuffer_add_printf(out, "{\"type\":\"error\",\"error\":{"
-		    "\"type\":\"payonce_error\",\"param\":null,\"code\":%s,"
-		    "\"message\":%s},\"status\":%d,\"title\":%s,\"detail\":%s,"
-		    "\"message\":%s}\n", buf_text(&name), buf_text(&text),
-		    status, buf_text(&name), buf_text(&text), buf_text(&text));
-	buf_done(&name);
-	buf_done(&text);
+	jout_object(&json, NULL);
+	jout_string(&json, "type", "error");
+	jout_object(&json, "error");
+	jout_string(&json, "type", "payonce_error");
+	jout_string(&json, "param", NULL);
+	jout_string(&json, "code", code);
+	jout_string(&json, "message", message);
+	jout_end_object(&json);
+	jout_int(&json, "status", status);
+	jout_string(&json, "title", code);
+	jout_string(&json, "detail", message);
+	jout_string(&json, "message", message);
+	jout_end_object(&json);
+	add_line(out, &json);
 }
 
 /* RFC 9457, for payonce's own API. */
@@ -57,27 +72,29 @@ static void
 put_problem(struct evbuffer *out, int status, const char *code,
     const char *message)
 {
-	struct buf	 text;
-	char		 title[64], *at;
+	SCOPED_BUF struct buf json = { .max = TEXT_MAX };
+	char title[64], type[256];
 
-	(void)snprintf(title, sizeof(title), "%s", code);
-	while ((at = strchr(title, '_')) != NULL)
+	(void)snprintf(type, sizeof(type), "urn:payonce:%s", code);
+	(void)strlcpy(title, code, sizeof(title));
+	for (char *at = title; (at = strchr(at, '_')) != NULL;)
 		*at = ' ';
-	buf_init(&text, TEXT_MAX);
-	if (text_put_json(&text, message, strlen(message)) == 0)
-		(void)evbuffer_add_printf(out, "{\"type\":\"urn:payonce:%s\","
-		    "\"title\":\"%s\",\"status\":%d,\"detail\":%s}\n", code,
-		    title, status, buf_text(&text));
-	buf_done(&text);
+	jout_object(&json, NULL);
+	jout_string(&json, "type", type);
+	jout_string(&json, "title", title);
+	jout_int(&json, "status", status);
+	jout_string(&json, "detail", message);
+	jout_end_object(&json);
+	add_line(out, &json);
 }
 
 void
 answer_send_error(struct evhttp_request *request, int status, const char *code,
     const char *message)
 {
-	struct evbuffer	*out = evbuffer_new();
-	const bool	 is_api = strncmp(evhttp_request_get_uri(request),
-			    API_PREFIX, strlen(API_PREFIX)) == 0;
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+	const bool is_api = strncmp(evhttp_request_get_uri(request), API_PREFIX,
+	    strlen(API_PREFIX)) == 0;
 
 	answer_add_header(request, "Content-Type", is_api ?
 	    "application/problem+json" : "application/json");
@@ -89,10 +106,10 @@ answer_send_error(struct evhttp_request *request, int status, const char *code,
 		put_problem(out, status, code, message);
 	else if (out != NULL)
 		answer_put_error(out, status, code, message);
-	evhttp_send_reply(request, status, NULL, evhttp_request_get_command(
-	    request) == EVHTTP_REQ_HEAD ? NULL : out);
-	if (out != NULL)
-		evbuffer_free(out);
+	if (evhttp_request_get_command(request) == EVHTTP_REQ_HEAD)
+		evhttp_send_reply(request, status, NULL, NULL);
+	else
+		evhttp_send_reply(request, status, NULL, out);
 }
 
 void

@@ -14,6 +14,7 @@
 #include "common/err.h"
 #include "common/jtext.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 
 enum { BODY_MAX = 96 << 20, PARTS_MAX = 2000, BOUNDARY_MAX = 200 };
@@ -67,8 +68,9 @@ head_value(const char *head, size_t len, const char *name, const char *end,
 static const char *
 find(struct spool *spool, const char *at, const char *end, const char *text)
 {
-	return spool != NULL ? spool_find(spool, at, text, strlen(text)) :
-	    memmem(at, (size_t)(end - at), text, strlen(text));
+	if (spool != NULL)
+		return spool_find(spool, at, text, strlen(text));
+	return memmem(at, (size_t)(end - at), text, strlen(text));
 }
 
 /* Fills list; returns how many there are, or -1. */
@@ -187,27 +189,38 @@ form_is_type(const char *type)
 	return read_boundary(type, boundary);
 }
 
+static void
+free_parts(struct part **parts)
+{
+	mem_free(*parts);
+}
+
 int
 form_read(const char *type, const char *text, size_t len, struct spool *spool,
     struct buf *out)
 {
-	char		 boundary[BOUNDARY_MAX];
-	struct part	*parts;
-	struct buf	 json;
-	int		 count, rc;
+	char boundary[BOUNDARY_MAX];
 
 	if (!read_boundary(type, boundary))
 		return jtext_clean(text, len, out);
-	if ((parts = mem_array(PARTS_MAX, sizeof(*parts))) == NULL)
+
+	SCOPED(free_parts) struct part *parts = mem_array(PARTS_MAX,
+	    sizeof(*parts));
+	SCOPED_BUF struct buf json = { .max = BODY_MAX };
+
+	if (parts == NULL)
 		return PO_ENOMEM;
-	buf_init(&json, BODY_MAX);
-	count = read_parts(text, len, boundary, spool, parts);
-	rc = count < 0 ? PO_EINVAL : put_form(&json, parts, count, spool);
-	if (rc == 0)
-		rc = jtext_clean(buf_text(&json), buf_left(&json), out);
-	buf_done(&json);
-	mem_free(parts);
-	return rc;
+
+	const int count = read_parts(text, len, boundary, spool, parts);
+
+	if (count < 0)
+		return PO_EINVAL;
+
+	const int rc = put_form(&json, parts, count, spool);
+
+	if (rc != 0)
+		return rc;
+	return jtext_clean(buf_text(&json), buf_left(&json), out);
 }
 
 /* As at S3, the file is the field "file", or else the last one. */
@@ -215,42 +228,45 @@ static int
 split_upload(const struct part *list, int count, struct spool *spool,
     char digest[SHA256_TEXT], char **ret_fields)
 {
-	const struct part	 file = { .name = "file", .name_len = 4 };
-	struct buf		 json;
-	int			 n = 0, rc;
+	const struct part file = { .name = "file", .name_len = 4 };
+	SCOPED_BUF struct buf json = { .max = BODY_MAX };
+	int n = 0;
 
 	while (n < count - 1 && !is_same_name(&list[n], &file))
 		n++;
 	if (list[n].type == NULL && !is_same_name(&list[n], &file))
 		return PO_EINVAL;
-	buf_init(&json, BODY_MAX);
-	rc = put_form(&json, list, n, spool);
-	if (rc == 0 && text_valid_len(buf_text(&json), buf_left(&json)) !=
-	    buf_left(&json))
-		rc = PO_EINVAL;
-	if (rc == 0)
-		rc = sha256_text(list[n].at, list[n].len, digest);
-	if (rc == 0)
-		*ret_fields = buf_steal(&json, NULL);
-	buf_done(&json);
-	return rc;
+
+	int rc = put_form(&json, list, n, spool);
+
+	if (rc != 0)
+		return rc;
+	if (text_valid_len(buf_text(&json), buf_left(&json)) != buf_left(&json))
+		return PO_EINVAL;
+	if ((rc = sha256_text(list[n].at, list[n].len, digest)) != 0)
+		return rc;
+	*ret_fields = buf_steal(&json, NULL);
+	return 0;
 }
 
 int
 form_read_upload(const char *type, const char *text, size_t len,
     struct spool *spool, char digest[SHA256_TEXT], char **ret_fields)
 {
-	char		 boundary[BOUNDARY_MAX];
-	struct part	*parts;
-	int		 count, rc = PO_EINVAL;
+	char boundary[BOUNDARY_MAX];
 
 	if (!read_boundary(type, boundary))
 		return PO_EINVAL;
-	if ((parts = mem_array(PARTS_MAX, sizeof(*parts))) == NULL)
+
+	SCOPED(free_parts) struct part *parts = mem_array(PARTS_MAX,
+	    sizeof(*parts));
+
+	if (parts == NULL)
 		return PO_ENOMEM;
-	count = read_parts(text, len, boundary, spool, parts);
-	if (count > 0)
-		rc = split_upload(parts, count, spool, digest, ret_fields);
-	mem_free(parts);
-	return rc;
+
+	const int count = read_parts(text, len, boundary, spool, parts);
+
+	if (count <= 0)
+		return PO_EINVAL;
+	return split_upload(parts, count, spool, digest, ret_fields);
 }

@@ -1,6 +1,8 @@
 /*
  * framing.c - finds the end of a request's body: by its length, or in chunks.
  */
+#include <sys/param.h>
+
 #include <ctype.h>
 #include <string.h>
 
@@ -12,7 +14,10 @@ framing_expect(struct framing *f, uint64_t len)
 	if (len > f->max - f->total)
 		return 413;
 	f->total += f->left = len;
-	f->part = len > 0 ? AT_DATA : f->is_chunked ? AT_TRAILER : AT_END;
+	if (len > 0)
+		f->part = AT_DATA;
+	else
+		f->part = f->is_chunked ? AT_TRAILER : AT_END;
 	return 0;
 }
 
@@ -40,13 +45,18 @@ take_line(struct framing *f, size_t len)
 
 	if (strcspn(f->line, "\r") != len)
 		return 400;
-	if (f->part == AT_CHUNK_SIZE)
-		return digits == 0 || strchr("; \t", f->line[digits]) == NULL ?
-		    400 : framing_expect(f, size);
-	if (len == 0)
+	if (f->part == AT_CHUNK_SIZE) {
+		if (digits == 0 || strchr("; \t", f->line[digits]) == NULL)
+			return 400;
+		return framing_expect(f, size);
+	}
+	if (len == 0) {
 		f->part = f->part == AT_CHUNK_END ? AT_CHUNK_SIZE : AT_END;
-	return len > 0 && (f->part == AT_CHUNK_END ||
-	    ++f->trailers > FRAMING_TRAILERS_MAX) ? 400 : 0;
+		return 0;
+	}
+	if (f->part == AT_CHUNK_END || ++f->trailers > FRAMING_TRAILERS_MAX)
+		return 400;
+	return 0;
 }
 
 static int
@@ -76,8 +86,7 @@ framing_take(struct framing *f, const char **at, const char *end)
 			status = take_byte(f, *(*at)++);
 			continue;
 		}
-		n = (size_t)(end - *at) < f->left ? (size_t)(end - *at) :
-		    (size_t)f->left;
+		n = MIN((size_t)(end - *at), f->left);
 		status = f->keep(f->arg, *at, n);
 		*at += n;
 		if ((f->left -= n) == 0)

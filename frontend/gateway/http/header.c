@@ -47,18 +47,22 @@ header_encoding(struct evhttp_request *request)
 {
 	const char	*value = header_find(request, "Content-Encoding");
 
-	return value == NULL || value[0] == '\0' ||
-	    strcasecmp(value, "identity") == 0 ? NULL : value;
+	if (value == NULL || value[0] == '\0' ||
+	    strcasecmp(value, "identity") == 0)
+		return NULL;
+	return value;
 }
 
 const char *
 header_key(struct evhttp_request *request)
 {
-	const char *const	*name = key_headers;
+	for (const char *const *name = key_headers; *name != NULL; name++) {
+		const char *key = header_find(request, *name);
 
-	while (*name != NULL && header_find(request, *name) == NULL)
-		name++;
-	return *name != NULL ? header_find(request, *name) : NULL;
+		if (key != NULL)
+			return key;
+	}
+	return NULL;
 }
 
 /* The SDKs of OpenAI, Anthropic and Groq count retries, and AWS's attempts. */

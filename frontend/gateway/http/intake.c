@@ -6,6 +6,7 @@
  * it parses them.  It then shows every request after its head, and this file
  * alone decides where a body ends.
  */
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -18,6 +19,7 @@
 #include <event2/bufferevent.h>
 #include <event2/keyvalq_struct.h>
 
+#include "common/choice.h"
 #include "common/log.h"
 #include "common/mem.h"
 #include "frontend/gateway/gateway.h"
@@ -175,9 +177,14 @@ static void
 refuse(struct gateway *g, struct evhttp_request *request,
     const struct intake_rules *rules, int status)
 {
+	const char *cause = "bad_input";
+
+	if (status == 413)
+		cause = "too_large";
+	else if (status == 503)
+		cause = "disk_full";
 	if (rules->on_refusal != NULL)
-		rules->on_refusal(g, request, status == 413 ? "too_large" :
-		    status == 503 ? "disk_full" : "bad_input");
+		rules->on_refusal(g, request, cause);
 	intake_skip(request);
 	if (status == 413)
 		answer_send_error(request, 413, "too_large", GATEWAY_TOO_LARGE);
@@ -191,26 +198,40 @@ refuse(struct gateway *g, struct evhttp_request *request,
 
 /* ---- the body: functions return 0 or the status of a refusal ------------- */
 
+/* Writes what is held in memory, and then the data, to the body's file. */
+static bool
+write_to_file(struct intake *in, struct evbuffer *body, const char *data,
+    size_t len)
+{
+	const size_t held = evbuffer_get_length(body);
+
+	if (in->spool == NULL)
+		in->spool = spool_new(in->gateway->bodies);
+	if (in->spool == NULL)
+		return false;
+	if (held > 0 &&
+	    spool_put(in->spool, evbuffer_pullup(body, -1), held) != 0)
+		return false;
+	if (spool_put(in->spool, data, len) != 0)
+		return false;
+	(void)evbuffer_drain(body, held);
+	return true;
+}
+
 static int
 keep(void *arg, const char *data, size_t len)
 {
-	struct intake	*in = arg;
-	struct evbuffer	*body = evhttp_request_get_input_buffer(in->request);
-	const size_t	 held = evbuffer_get_length(body);
+	struct intake *in = arg;
+	struct evbuffer *body = evhttp_request_get_input_buffer(in->request);
 
 	if (in->spool == NULL && (in->rules.is_in_memory ||
 	    (in->body.total <= MEMORY_MAX &&
 	    header_encoding(in->request) == NULL)))
 		return evbuffer_add(body, data, len) == 0 ? 0 : 503;
-	if ((in->spool == NULL &&
-	    (in->spool = spool_new(in->gateway->bodies)) == NULL) ||
-	    (held > 0 && spool_put(in->spool, evbuffer_pullup(body, -1),
-	    held) != 0) || spool_put(in->spool, data, len) != 0) {
-		log_warn("cannot write a body to %s", in->gateway->bodies);
-		return 503;
-	}
-	(void)evbuffer_drain(body, held);
-	return 0;
+	if (write_to_file(in, body, data, len))
+		return 0;
+	log_warn("cannot write a body to %s", in->gateway->bodies);
+	return 503;
 }
 
 /* Returns whether more bytes are needed; otherwise the intake is freed. */
@@ -237,14 +258,16 @@ conclude(struct intake *in, int status)
 static void
 on_readable(evutil_socket_t fd, short what, void *arg)
 {
-	struct intake	*in = arg;
-	const char	*at = room;
-	ssize_t		 n = what == EV_TIMEOUT ? 0 : read(fd, room,
-			    in->body.is_chunked ||
-			    in->body.left > sizeof(room) ? sizeof(room) :
-			    (size_t)in->body.left);
-	int		 status;
+	struct intake *in = arg;
+	const char *at = room;
+	size_t wanted = sizeof(room);
+	ssize_t n = 0;
+	int status;
 
+	if (!in->body.is_chunked)
+		wanted = MIN(wanted, in->body.left);
+	if (what != EV_TIMEOUT)
+		n = read(fd, room, wanted);
 	if (n == -1 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (n <= 0) {
@@ -311,8 +334,9 @@ await_more(struct intake *in)
 	    in->request), on_close, in);
 	in->ev_read = event_new(in->gateway->base, fd, EV_READ | EV_PERSIST,
 	    on_readable, in);
-	return in->ev_read != NULL && event_add(in->ev_read, &silence) == 0 ?
-	    0 : 503;
+	if (in->ev_read == NULL || event_add(in->ev_read, &silence) != 0)
+		return 503;
+	return 0;
 }
 
 /*
@@ -337,7 +361,7 @@ intake_is_short(struct evhttp_request *request)
 	const char	*text = header_find(request, length_alias);
 	uint64_t	 len;
 
-	(void)framing_number(text != NULL ? text : "", 10, &len);
+	(void)framing_number(text_or_empty(text), 10, &len);
 	return header_find(request, coding_alias) == NULL && len <= MEMORY_MAX;
 }
 
@@ -348,9 +372,13 @@ intake_begin(struct gateway *g, struct evhttp_request *request,
 	struct evbuffer	*input = bufferevent_get_input(events_of(request));
 	struct intake	*in = mem_alloc(sizeof(*in));
 	const size_t	 len = evbuffer_get_length(input);
-	const char	*start = len > 0 ? (char *)evbuffer_pullup(input, -1) :
-			    "", *at = start;
+	const char	*start = "";
 	int		 status;
+
+	if (len > 0)
+		start = (char *)evbuffer_pullup(input, -1);
+
+	const char *at = start;
 
 	stop_parsing(events_of(request));
 	if (in == NULL || start == NULL) {

@@ -4,6 +4,7 @@
 #include "frontend/gateway/http/spool.h"
 
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <fcntl.h>
@@ -44,8 +45,10 @@ spool_new(const char *dir)
 	(void)snprintf(s->name, sizeof(s->name), "%08x%08x", arc4random(),
 	    arc4random());
 	s->path = mem_printf("%s/" BODIES_OF_CALLS "%s", dir, s->name);
-	s->fd = s->path == NULL ? -1 : open(s->path, O_RDWR | O_CREAT | O_EXCL |
-	    O_CLOEXEC, 0640);
+	s->fd = -1;
+	if (s->path != NULL)
+		s->fd = open(s->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC,
+		    0640);
 	if (s->fd != -1)
 		return s;
 	mem_free(s->path);
@@ -98,9 +101,10 @@ spool_read(const struct spool *s, size_t at, size_t len, struct buf *out)
 int
 spool_map(struct spool *s)
 {
-	void	*at = s->len == 0 ? NULL : mmap(NULL, s->len, PROT_READ,
-		    MAP_SHARED, s->fd, 0);
+	void *at = NULL;
 
+	if (s->len > 0)
+		at = mmap(NULL, s->len, PROT_READ, MAP_SHARED, s->fd, 0);
 	if (at == MAP_FAILED)
 		return PO_ENOMEM;
 	s->at = s->released = at;
@@ -131,8 +135,7 @@ spool_find(struct spool *s, const char *from, const char *needle, size_t len)
 	size_t		 left = s->len - (size_t)(from - s->at);
 
 	for (;; from += WINDOW, left -= WINDOW) {
-		found = memmem(from, left < WINDOW + len ? left : WINDOW + len,
-		    needle, len);
+		found = memmem(from, MIN(left, WINDOW + len), needle, len);
 		if (found != NULL || left <= WINDOW + len)
 			return found;
 		spool_pass(s, from + WINDOW);
@@ -143,17 +146,18 @@ int
 spool_put_omitted(struct spool *s, const char *from, size_t len,
     struct buf *out)
 {
-	struct evp_md_ctx_st	*sum = NULL;
-	char			 text[SHA256_TEXT];
-	int			 rc = sha256_new(&sum);
+	struct evp_md_ctx_st *sum = NULL;
+	char text[SHA256_TEXT];
+	int rc = sha256_new(&sum);
 
-	for (size_t at = 0; rc == 0 && at < len; at += WINDOW) {
-		sha256_add(sum, from + at, len - at < WINDOW ? len - at :
-		    WINDOW);
+	if (rc != 0)
+		return rc;
+	for (size_t at = 0; at < len; at += WINDOW) {
+		sha256_add(sum, from + at, MIN(len - at, WINDOW));
 		if (len > WINDOW)
 			spool_pass(s, from + at);
 	}
-	if (rc != 0 || (rc = sha256_end(&sum, text)) != 0)
+	if ((rc = sha256_end(&sum, text)) != 0)
 		return rc;
 	return buf_printf(out, "[%zu" FORWARD_OMITTED "%s]", len, text);
 }

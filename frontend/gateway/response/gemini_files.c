@@ -9,10 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/jout.h"
 #include "common/jtext.h"
 #include "common/mem.h"
 #include "common/scope.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "frontend/lib/server/service.h"
 #include "provider/links.h"
 #include "transfer/artifact.h"
@@ -22,39 +24,37 @@ enum { LIST_MAX = 8 << 20, POLL_MS = 250 };
 static void
 open_list(const PGresult *res, int row, struct buf *list, struct jtext_iter *it)
 {
-	const char	*files = db_text(res, row, "files");
+	const char *files = db_text(res, row, "files");
 
 	buf_init(list, LIST_MAX);
-	jtext_iter_init(it, files != NULL && jtext_clean_saved(files,
-	    strlen(files), list) == 0 ? jtext_of(list) : (struct jtext){ 0 });
+	if (files != NULL && jtext_clean_saved(files, strlen(files), list) != 0)
+		buf_reset(list);
+	jtext_iter_init(it, jtext_of(list));
 }
 
 static bool
 id_of(const struct call *c, struct jtext file, char ret[LINK_ID_MAX])
 {
-	const struct jtext	 string = jtext_child(file, "url");
-	char			*url = NULL;
-	const bool		 is_file = jtext_type(string) == JTEXT_STRING &&
-				    jtext_dup_text(string, &url) == 0 &&
-				    link_is_file(c->route.provider, url, ret);
+	const struct jtext string = jtext_child(file, "url");
+	SCOPED_TEXT char *url = NULL;
 
-	mem_free(url);
-	return is_file;
+	return jtext_type(string) == JTEXT_STRING &&
+	    jtext_dup_text(string, &url) == 0 &&
+	    link_is_file(c->route.provider, url, ret);
 }
 
 void
 gemini_files_own(struct call *c, const PGresult *res, int row)
 {
-	struct jtext_iter	 it;
-	struct jtext		 file;
-	struct buf		 list;
-	char			 id[LINK_ID_MAX];
+	SCOPED_BUF struct buf list = {};
+	struct jtext_iter it;
+	struct jtext file;
+	char id[LINK_ID_MAX];
 
 	open_list(res, row, &list, &it);
 	while (jtext_iter_next(&it, NULL, &file))
 		if (id_of(c, file, id))
 			replay_own_file(c, id);
-	buf_done(&list);
 }
 
 /* Whether the request names this file's URL. */
@@ -103,17 +103,16 @@ is_wanted(const struct call *c, struct jtext file, const char *wanted)
 static char *
 find_copy(const struct call *c, const PGresult *res, const char *wanted)
 {
-	struct jtext_iter	 it;
-	struct jtext		 file;
-	struct buf		 list;
-	char			*path = NULL;
+	SCOPED_BUF struct buf list = {};
+	struct jtext_iter it;
+	struct jtext file;
+	char *path = NULL;
 
 	open_list(res, 0, &list, &it);
 	while (path == NULL && jtext_iter_next(&it, NULL, &file))
 		if (is_wanted(c, file, wanted) &&
 		    jtext_type(jtext_child(file, "path")) == JTEXT_STRING)
 			(void)jtext_dup_text(jtext_child(file, "path"), &path);
-	buf_done(&list);
 	return path;
 }
 
@@ -121,39 +120,49 @@ find_copy(const struct call *c, const PGresult *res, const char *wanted)
 static bool
 send_state(struct call *c, const char *id, const char *type, off_t size)
 {
-	struct evbuffer	*out = evbuffer_new();
-	char		*url = link_file_url(c->route.provider, id, "");
-	const bool	 is_made = out != NULL && url != NULL &&
-	    evbuffer_add_printf(out, "{\"name\":\"files/%s\",\"uri\":\"%s\","
-	    "\"downloadUri\":\"%s" LINK_DOWNLOAD "\",\"source\":\"GENERATED\",",
-	    id, url, url) > 0 && (type == NULL ?
-	    evbuffer_add_printf(out, "\"state\":\"PROCESSING\"}") :
-	    evbuffer_add_printf(out, "\"state\":\"ACTIVE\",\"mimeType\":\"%s\","
-	    "\"sizeBytes\":\"%lld\"}", type, (long long)size)) > 0;
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+	SCOPED_TEXT char *name = mem_printf("files/%s", id);
+	SCOPED_TEXT char *url = link_file_url(c->route.provider, id, "");
+	SCOPED_TEXT char *download = link_file_url(c->route.provider, id,
+	    LINK_DOWNLOAD);
+	SCOPED_BUF struct buf json = { .max = LIST_MAX };
+	char bytes[ID_TEXT];
 
-	if (is_made)
-		caller_send_body(&c->caller, "application/json", out);
-	if (out != NULL)
-		evbuffer_free(out);
-	mem_free(url);
-	return is_made;
+	if (out == NULL || name == NULL || url == NULL || download == NULL)
+		return false;
+	jout_object(&json, NULL);
+	jout_string(&json, "name", name);
+	jout_string(&json, "uri", url);
+	jout_string(&json, "downloadUri", download);
+	jout_string(&json, "source", "GENERATED");
+	if (type == NULL) {
+		jout_string(&json, "state", "PROCESSING");
+	} else {
+		(void)snprintf(bytes, sizeof(bytes), "%lld", (long long)size);
+		jout_string(&json, "state", "ACTIVE");
+		jout_string(&json, "mimeType", type);
+		jout_string(&json, "sizeBytes", bytes);
+	}
+	jout_end_object(&json);
+	if (buf_status(&json) != 0 ||
+	    evbuffer_add(out, buf_head(&json), buf_left(&json)) != 0)
+		return false;
+	caller_send_body(&c->caller, "application/json", out);
+	return true;
 }
 
 /* Takes fd. */
 static bool
 send_bytes(struct call *c, int fd, const char *type, off_t size)
 {
-	struct evbuffer	*out = evbuffer_new();
-	const bool	 is_made = out != NULL &&
-			    evbuffer_add_file(out, fd, 0, size) == 0;
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
 
-	if (is_made)
-		caller_send_body(&c->caller, type, out);
-	else
+	if (out == NULL || evbuffer_add_file(out, fd, 0, size) != 0) {
 		(void)close(fd);
-	if (out != NULL)
-		evbuffer_free(out);
-	return is_made;
+		return false;
+	}
+	caller_send_body(&c->caller, type, out);
+	return true;
 }
 
 /* An id of digits alone would be taken for a task's number. */

@@ -8,8 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/events.h"
 #include "frontend/lib/server/service.h"
@@ -31,25 +33,25 @@ struct wish {
 static void
 read_wish(const struct call *c, struct wish *ret)
 {
-	char		*url = mem_strdup(c->route.bare), *stream;
-	const size_t	 len = strcspn(c->route.bare, "?");
+	SCOPED_TEXT char *url = mem_strdup(c->route.bare);
+	const size_t len = strcspn(c->route.bare, "?");
 
 	*ret = (struct wish){ .cursor_name = "sequence_number" };
 	if (url == NULL)
 		return;
-	stream = url_take_parameter(url, "stream");
-	ret->is_stream = c->route.url.what == SERVED_POLL ? stream != NULL &&
-	    strcasecmp(stream, "true") == 0 :
-	    c->route.url.what == SERVED_FREE && len > 7 &&
-	    strncmp(url + len - 7, "/stream", 7) == 0;
+
+	SCOPED_TEXT char *stream = url_take_parameter(url, "stream");
+
+	if (c->route.url.what == SERVED_POLL)
+		ret->is_stream = strcasecmp(text_or_empty(stream), "true") == 0;
+	else if (c->route.url.what == SERVED_FREE && len > 7)
+		ret->is_stream = strncmp(url + len - 7, "/stream", 7) == 0;
 	if ((ret->cursor = url_take_parameter(url, "starting_after")) == NULL) {
 		ret->cursor = url_take_parameter(url, "last_event_id");
 		ret->cursor_name = "event_id";
 	}
 	mem_free(url_take_parameter(url, "include_obfuscation"));
 	ret->is_wider = strstr(url + len, "include") != NULL;
-	mem_free(stream);
-	mem_free(url);
 }
 
 static bool
@@ -80,15 +82,16 @@ is_current(const struct call *c, const PGresult *res)
 static bool
 is_here(const struct call *c, struct jtext file)
 {
-	const struct jtext	 name = jtext_child(file, "path");
-	struct stat		 st;
-	char			*path = NULL;
-	int			 fd = jtext_type(name) == JTEXT_STRING &&
-				    jtext_dup_text(name, &path) == 0 ?
-				    service_open_file(c->gateway->files, path,
-				    &st) : -1;
+	const struct jtext name = jtext_child(file, "path");
+	SCOPED_TEXT char *path = NULL;
+	struct stat st;
 
-	mem_free(path);
+	if (jtext_type(name) != JTEXT_STRING ||
+	    jtext_dup_text(name, &path) != 0)
+		return false;
+
+	const int fd = service_open_file(c->gateway->files, path, &st);
+
 	return fd != -1 && close(fd) == 0;
 }
 
@@ -100,27 +103,30 @@ is_here(const struct call *c, struct jtext file)
 static bool
 needs_fresh_urls(const struct call *c, const PGresult *res)
 {
-	const char		*files = db_text(res, 0, "files");
-	const bool		 may_be_stale = !c->run.serves_all &&
-				    provider_fetch_within_ms(c->route.provider)
-				    <= 0 && db_i64(res, 0, "age_s", 0) >
-				    SIGNATURE_LIFE_S;
-	struct jtext_iter	 it;
-	struct jtext		 file, url;
-	struct buf		 list;
-	bool			 is_needed = false;
+	const char *files = db_text(res, 0, "files");
+	const bool may_be_stale = !c->run.serves_all &&
+	    provider_fetch_within_ms(c->route.provider) <= 0 &&
+	    db_i64(res, 0, "age_s", 0) > SIGNATURE_LIFE_S;
+	SCOPED_BUF struct buf list = { .max = LIST_MAX };
+	struct jtext_iter it;
+	struct jtext file;
 
-	buf_init(&list, LIST_MAX);
-	jtext_iter_init(&it, files != NULL && jtext_clean_saved(files,
-	    strlen(files), &list) == 0 ? jtext_of(&list) : (struct jtext){ 0 });
-	while (!is_needed && jtext_iter_next(&it, NULL, &file))
-		if ((url = jtext_child(file, "url")).at != NULL)
-			is_needed = (may_be_stale &&
-			    memchr(url.at, '?', url.len) != NULL) ||
-			    (jtext_child(file, "store_url").at == NULL &&
-			    !is_here(c, file));
-	buf_done(&list);
-	return is_needed;
+	if (files == NULL ||
+	    jtext_clean_saved(files, strlen(files), &list) != 0)
+		return false;
+	jtext_iter_init(&it, jtext_of(&list));
+	while (jtext_iter_next(&it, NULL, &file)) {
+		const struct jtext url = jtext_child(file, "url");
+
+		if (url.at == NULL)
+			continue;
+		if (may_be_stale && memchr(url.at, '?', url.len) != NULL)
+			return true;
+		if (jtext_child(file, "store_url").at == NULL &&
+		    !is_here(c, file))
+			return true;
+	}
+	return false;
 }
 
 static bool
@@ -159,25 +165,30 @@ put_poll(struct call *c, const PGresult *res, struct evbuffer *out)
 static int
 put_status_event(struct call *c, const PGresult *res, struct evbuffer *out)
 {
-	return put_poll(c, res, out) == 200 &&
-	    evbuffer_prepend(out, "data: ", 6) == 0 &&
-	    evbuffer_add(out, "\n\n", 2) == 0 ? 200 : 0;
+	if (put_poll(c, res, out) != 200)
+		return 0;
+	if (evbuffer_prepend(out, "data: ", 6) != 0 ||
+	    evbuffer_add(out, "\n\n", 2) != 0)
+		return 0;
+	return 200;
 }
 
 static int
 put_stream(struct call *c, const PGresult *res, const struct wish *w,
     struct evbuffer *out)
 {
-	const char	*bare = c->route.bare;
-	char		*parent = mem_strndup(bare, (size_t)(c->route.url.id -
-			    bare) - 1);
-	const int	 status = parent == NULL ? 0 :
-			    rebuild_put_stream(c, res, 0, parent, out);
+	const char *bare = c->route.bare;
+	SCOPED_TEXT char *parent = mem_strndup(bare,
+	    (size_t)(c->route.url.id - bare) - 1);
+
+	if (parent == NULL)
+		return 0;
+
+	const int status = rebuild_put_stream(c, res, 0, parent, out);
 
 	/* If the cursor is unknown, repeating events loses nothing. */
 	if (status == 200 && w->cursor != NULL)
 		(void)rebuild_skip_events(out, w->cursor_name, w->cursor);
-	mem_free(parent);
 	return status;
 }
 
@@ -277,19 +288,18 @@ poll_cache_serve(struct call *c, const PGresult *res)
 static bool
 has_dropped_result(const struct call *c, const struct recording_info *info)
 {
-	const size_t	 len = (size_t)(info->size - info->body_at);
-	char		*body;
-	bool		 is_dropped;
+	const size_t len = (size_t)(info->size - info->body_at);
 
 	if (!c->ended.has_result || c->route.url.what != SERVED_POLL ||
 	    strcmp(c->ended.type, SSE) == 0 || info->status >= 300 ||
-	    info->state != RECORDING_COMPLETE || len > POLL_MAX ||
-	    (body = call_read_recording(c, info->body_at,
-	    (int64_t)len)) == NULL)
+	    info->state != RECORDING_COMPLETE || len > POLL_MAX)
 		return false;
-	is_dropped = call_read_poll(c, info->status, body, len) != POLL_DONE;
-	mem_free(body);
-	return is_dropped;
+
+	SCOPED_TEXT char *body = call_read_recording(c, info->body_at,
+	    (int64_t)len);
+
+	return body != NULL &&
+	    call_read_poll(c, info->status, body, len) != POLL_DONE;
 }
 
 bool
@@ -318,18 +328,21 @@ poll_cache_intercept(struct call *c)
 void
 poll_cache_note_delete(struct call *c)
 {
-	const char	*path = c->route.bare;
-	const size_t	 len = strcspn(path, "?");
-	const char	*slash = memrchr(path, '/', len);
-	char		*id;
+	const char *path = c->route.bare;
+	const size_t len = strcspn(path, "?");
+	const char *slash = memrchr(path, '/', len);
 
-	if (evhttp_request_get_command(c->caller.request) !=
-	    EVHTTP_REQ_DELETE || slash == NULL ||
-	    text_valid_len(path, len) != len || (id = mem_strndup(slash + 1,
-	    (size_t)(path + len - slash - 1))) == NULL)
+	if (evhttp_request_get_command(c->caller.request) != EVHTTP_REQ_DELETE)
 		return;
-	pipeline_add(c->gateway->pipeline, "SELECT payonce.call_note_delete("
-	    "$1, $2, $3)", 3, (const char *[]){ c->client, id, c->run.attempt },
-	    NULL, NULL, NULL);
-	mem_free(id);
+	if (slash == NULL || text_valid_len(path, len) != len)
+		return;
+
+	SCOPED_TEXT char *id = mem_strndup(slash + 1,
+	    (size_t)(path + len - slash - 1));
+
+	if (id != NULL)
+		pipeline_add(c->gateway->pipeline,
+		    "SELECT payonce.call_note_delete($1, $2, $3)", 3,
+		    (const char *[]){ c->client, id, c->run.attempt }, NULL,
+		    NULL, NULL);
 }

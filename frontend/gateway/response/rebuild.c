@@ -9,8 +9,10 @@
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/events.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "frontend/gateway/response/result_files.h"
 
 enum { RESPONSE_MAX = 128 << 20 };
@@ -38,8 +40,9 @@ give_up(struct evbuffer *out)
 static const char *
 text_in(struct evbuffer *b)
 {
-	return evbuffer_add(b, "", 1) == 0 ?
-	    (const char *)evbuffer_pullup(b, -1) : NULL;
+	if (evbuffer_add(b, "", 1) != 0)
+		return NULL;
+	return (const char *)evbuffer_pullup(b, -1);
 }
 
 /*
@@ -53,8 +56,9 @@ ends_polls(const struct call *c, const PGresult *res, int row, int status,
 	const enum poll_class	 class = call_read_poll(c, status,
 				    buf_text(body), buf_left(body));
 
-	return has_succeeded(res, row) ? class == POLL_DONE :
-	    class != POLL_PENDING && class != POLL_MISSED &&
+	if (has_succeeded(res, row))
+		return class == POLL_DONE;
+	return class != POLL_PENDING && class != POLL_MISSED &&
 	    class != POLL_ACCOUNT;
 }
 
@@ -63,46 +67,51 @@ static int
 put_last_poll(const struct call *c, const PGresult *res, int row,
     struct evbuffer *out)
 {
-	const char	*relayed = db_optional(res, row, "response");
-	const int64_t	 said = db_i64(res, row, "http_status", 200);
-	const int	 status = said >= 400 && said < 600 ? (int)said : 200;
-	struct buf	 body;
-	bool		 is_whole;
+	const char *relayed = db_optional(res, row, "response");
+	const int64_t said = db_i64(res, row, "http_status", 200);
+	const int status = said >= 400 && said < 600 ? (int)said : 200;
+	SCOPED_BUF struct buf body = { .max = RESPONSE_MAX };
 
 	if (db_text(res, row, "output") == NULL ||
 	    (provider_has_result_fetch(c->route.provider) &&
 	    (has_succeeded(res, row) || status != 200)))
 		return 0;
-	buf_init(&body, RESPONSE_MAX);
-	is_whole = (relayed != NULL ? buf_puts(&body, relayed) == 0 :
-	    read_output(res, row, c->gateway->files, &body)) &&
-	    ends_polls(c, res, row, status, &body) &&
-	    put_json(out, buf_text(&body), c->gateway->files, res, row,
-	    c->route.provider, keeps_urls(c));
-	buf_done(&body);
-	return is_whole ? status : give_up(out);
+	if (relayed != NULL && buf_puts(&body, relayed) != 0)
+		return give_up(out);
+	if (relayed == NULL && !read_output(res, row, c->gateway->files, &body))
+		return give_up(out);
+	if (!ends_polls(c, res, row, status, &body))
+		return give_up(out);
+	if (!put_json(out, buf_text(&body), c->gateway->files, res, row,
+	    c->route.provider, keeps_urls(c)))
+		return give_up(out);
+	return status;
 }
 
 int
 rebuild_put_poll(struct call *c, const PGresult *res, int row,
     struct evbuffer *out)
 {
-	struct evbuffer	*own = evbuffer_new();
-	int		 status = own != NULL ? put_last_poll(c, res, row,
-			    own) : 0;
-	const size_t	 len = status != 0 ? evbuffer_get_length(own) : 0;
-	const char	*text = status != 0 ? text_in(own) : NULL;
+	SCOPED_EVBUFFER struct evbuffer *own = evbuffer_new();
+
+	if (own == NULL)
+		return 0;
+
+	const int status = put_last_poll(c, res, row, own);
+
+	if (status == 0)
+		return 0;
+
+	const size_t len = evbuffer_get_length(own);
+	const char *text = text_in(own);
 
 	if (text == NULL)
-		status = 0;
-	else {
-		rebuild_allow_link(c, res, row);
-		if (!(urls_may_change(c) && urls_redirect(c, text, len, out)) &&
-		    evbuffer_remove_buffer(own, out, len) == -1)
-			status = 0;
-	}
-	if (own != NULL)
-		evbuffer_free(own);
+		return 0;
+	rebuild_allow_link(c, res, row);
+	if (urls_may_change(c) && urls_redirect(c, text, len, out))
+		return status;
+	if (evbuffer_remove_buffer(own, out, len) == -1)
+		return 0;
 	return status;
 }
 
@@ -121,50 +130,58 @@ int
 rebuild_put_state(const struct call *c, const PGresult *res, int row,
     const char *id, struct evbuffer *out)
 {
-	char	*base = keeps_urls(c) ? preload_base(c) :
-		    mem_printf("%s%.*s", c->origin, (int)c->route.base_len,
-		    c->url);
-	int	 status = base == NULL ? 0 : answer_put_state(out, res, row,
-		    c->route.provider, id, base, c->gateway->files,
-		    keeps_urls(c), c->route.url.what == SERVED_SUBMIT);
+	SCOPED_TEXT char *base = NULL;
 
-	mem_free(base);
-	return status;
+	if (keeps_urls(c))
+		base = preload_base(c);
+	else
+		base = mem_printf("%s%.*s", c->origin, (int)c->route.base_len,
+		    c->url);
+	if (base == NULL)
+		return 0;
+	return answer_put_state(out, res, row, c->route.provider, id, base,
+	    c->gateway->files, keeps_urls(c),
+	    c->route.url.what == SERVED_SUBMIT);
 }
 
 int
 rebuild_put_result(const struct call *c, const PGresult *res, int row,
     struct evbuffer *out, const char **ret_type)
 {
-	const char	*relayed = db_text(res, row, "response");
-	int		 status;
+	const char *relayed = db_text(res, row, "response");
 
-	if (relayed != NULL)
-		return put_json(out, relayed, c->gateway->files, res, row,
-		    c->route.provider, keeps_urls(c)) ? 200 : give_up(out);
-	status = answer_put(out, res, row, c->route.provider, c->gateway->files,
-	    keeps_urls(c), ret_type);
-	return has_succeeded(res, row) && status != 200 ? give_up(out) : status;
+	if (relayed != NULL) {
+		if (!put_json(out, relayed, c->gateway->files, res, row,
+		    c->route.provider, keeps_urls(c)))
+			return give_up(out);
+		return 200;
+	}
+
+	const int status = answer_put(out, res, row, c->route.provider,
+	    c->gateway->files, keeps_urls(c), ret_type);
+
+	if (has_succeeded(res, row) && status != 200)
+		return give_up(out);
+	return status;
 }
 
 int
 rebuild_make_events(const char *url, struct evbuffer *out)
 {
-	size_t		 len = evbuffer_get_length(out);
-	struct buf	 clean, stream;
-	int		 rc;
+	const size_t len = evbuffer_get_length(out);
+	SCOPED_BUF struct buf clean = { .max = RESPONSE_MAX };
+	SCOPED_BUF struct buf stream = { .max = RESPONSE_MAX };
+	int rc = jtext_clean_saved((const char *)evbuffer_pullup(out, -1), len,
+	    &clean);
 
-	buf_init(&clean, RESPONSE_MAX);
-	buf_init(&stream, RESPONSE_MAX);
-	if ((rc = jtext_clean_saved((const char *)evbuffer_pullup(out, -1), len,
-	    &clean)) == 0 &&
-	    (rc = events_put(&stream, url, jtext_of(&clean))) == 0 &&
-	    (evbuffer_add(out, buf_head(&stream), buf_left(&stream)) != 0 ||
-	    evbuffer_drain(out, len) != 0))
-		rc = PO_ENOMEM;
-	buf_done(&clean);
-	buf_done(&stream);
-	return rc;
+	if (rc != 0)
+		return rc;
+	if ((rc = events_put(&stream, url, jtext_of(&clean))) != 0)
+		return rc;
+	if (evbuffer_add(out, buf_head(&stream), buf_left(&stream)) != 0 ||
+	    evbuffer_drain(out, len) != 0)
+		return PO_ENOMEM;
+	return 0;
 }
 
 int
@@ -173,11 +190,16 @@ rebuild_put_stream(const struct call *c, const PGresult *res, int row,
 {
 	const char	*type = NULL;
 
-	if (rebuild_has_stream(res, row))
-		return answer_put(out, res, row, c->route.provider,
-		    c->gateway->files, true, &type) == 200 ? 200 : give_up(out);
-	return put_last_poll(c, res, row, out) == 200 &&
-	    rebuild_make_events(url, out) == 0 ? 200 : give_up(out);
+	if (rebuild_has_stream(res, row)) {
+		if (answer_put(out, res, row, c->route.provider,
+		    c->gateway->files, true, &type) != 200)
+			return give_up(out);
+		return 200;
+	}
+	if (put_last_poll(c, res, row, out) != 200 ||
+	    rebuild_make_events(url, out) != 0)
+		return give_up(out);
+	return 200;
 }
 
 bool
@@ -191,19 +213,16 @@ rebuild_has_stream(const PGresult *res, int row)
 static bool
 has_member(const char *line, size_t len, const char *name, const char *value)
 {
-	struct buf	 clean;
-	struct jtext	 v;
-	bool		 is_equal = false;
+	SCOPED_BUF struct buf clean = { .max = 6 * len + 64 };
 
-	buf_init(&clean, 6 * len + 64);
-	if (len > 5 && strncmp(line, "data:", 5) == 0 &&
-	    jtext_clean(line + 5, len - 5, &clean) == 0) {
-		v = jtext_child(jtext_of(&clean), name);
-		is_equal = jtext_is(v, value) || (v.at != NULL &&
-		    v.len == strlen(value) && memcmp(v.at, value, v.len) == 0);
-	}
-	buf_done(&clean);
-	return is_equal;
+	if (len <= 5 || strncmp(line, "data:", 5) != 0 ||
+	    jtext_clean(line + 5, len - 5, &clean) != 0)
+		return false;
+
+	const struct jtext v = jtext_child(jtext_of(&clean), name);
+
+	return jtext_is(v, value) || (v.at != NULL && v.len == strlen(value) &&
+	    memcmp(v.at, value, v.len) == 0);
 }
 
 bool

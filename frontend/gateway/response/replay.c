@@ -1,6 +1,7 @@
 /*
  * replay.c - sends a recorded response to its caller, as it grows.
  */
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <fcntl.h>
@@ -8,27 +9,34 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 
-enum { PIECE = 128 << 10, OBJECT_JSON_MAX = 4096 };
+enum { PIECE = 128 << 10, OBJECT_JSON_MAX = 8192 };
 
 static void
 queue_owner(struct call *c, const char *id, size_t len, const char *task,
     bool is_awaited)
 {
-	struct buf	 json;
+	SCOPED_BUF struct buf json = { .max = OBJECT_JSON_MAX };
 
-	buf_init(&json, OBJECT_JSON_MAX);
-	if (text_put_json(&json, id, len) == 0)
-		(void)buf_printf(&c->gateway->objects, ",{\"id\":%s,\"client\":"
-		    "\"%s\",\"kind\":\"%s\",\"task_id\":%s%s}", buf_text(&json),
-		    c->client, c->route.kind->name, task[0] != '\0' ? task :
-		    "null", is_awaited ? ",\"is_awaited\":true" : "");
-	buf_done(&json);
+	jout_object(&json, NULL);
+	jout_bytes(&json, "id", id, len);
+	jout_string(&json, "client", c->client);
+	jout_string(&json, "kind", c->route.kind->name);
+	jout_raw(&json, "task_id", text_filled_or(task, "null"));
+	if (is_awaited)
+		jout_bool(&json, "is_awaited", true);
+	jout_end_object(&json);
+	if (buf_status(&json) == 0)
+		(void)buf_printf(&c->gateway->objects, ",%s", buf_text(&json));
 	if (is_awaited)
 		c->replay.owner_end = buf_left(&c->gateway->objects);
 }
@@ -48,7 +56,8 @@ own(struct call *c, const char *id)
 	if (mono_is_set(c->replay.owned_at) || id == end)
 		return;
 	c->replay.owned_at = mono_now();
-	queue_owner(c, id, (size_t)(end - id), c->id[0] != '\0' ? c->task : "",
+	queue_owner(c, id, (size_t)(end - id),
+	    text_if(c->id[0] != '\0', c->task),
 	    c->id[0] == '\0' || c->paid.is_async);
 	/* A run's next request may ask about what an unlisted call has made. */
 	if (c->id[0] == '\0' || !provider_is_sync(c->route.provider) ||
@@ -92,9 +101,9 @@ is_head(const struct call *c)
 static bool
 add_headers(struct call *c, const struct recording_info *info)
 {
-	char	*head = call_read_recording(c, RECORDING_LINE,
-		    info->body_at - RECORDING_LINE);
-	char	*rest = head, *name, *value;
+	SCOPED_TEXT char *head = call_read_recording(c, RECORDING_LINE,
+	    info->body_at - RECORDING_LINE);
+	char *rest = head, *name, *value;
 
 	if (head == NULL)
 		return false;
@@ -107,7 +116,6 @@ add_headers(struct call *c, const struct recording_info *info)
 			answer_add_header(c->caller.request, name,
 			    value + strspn(value, " \t"));
 	}
-	mem_free(head);
 	return true;
 }
 
@@ -115,22 +123,26 @@ add_headers(struct call *c, const struct recording_info *info)
 static struct evbuffer *
 redirect_urls(struct call *c, const struct recording_info *info)
 {
-	const int64_t	 len = info->size - info->body_at;
-	struct evbuffer	*out;
-	char		*body;
+	const int64_t len = info->size - info->body_at;
 
 	if (info->state != RECORDING_COMPLETE || !urls_may_change(c) ||
-	    len > URLS_BODY_MAX ||
-	    (body = call_read_recording(c, info->body_at, len)) == NULL)
+	    len > URLS_BODY_MAX)
 		return NULL;
-	if ((out = evbuffer_new()) != NULL &&
-	    !urls_redirect(c, body, (size_t)len, out)) {
+
+	SCOPED_TEXT char *body = call_read_recording(c, info->body_at, len);
+
+	if (body == NULL)
+		return NULL;
+
+	struct evbuffer *out = evbuffer_new();
+
+	if (out == NULL)
+		return NULL;
+	if (!urls_redirect(c, body, (size_t)len, out)) {
 		evbuffer_free(out);
-		out = NULL;
+		return NULL;
 	}
-	if (out != NULL)
-		response_put(c, body, (size_t)len);
-	mem_free(body);
+	response_put(c, body, (size_t)len);
 	return out;
 }
 
@@ -142,17 +154,23 @@ redirect_urls(struct call *c, const struct recording_info *info)
 static bool
 start(struct call *c, const struct recording_info *info, bool is_ended)
 {
-	struct evbuffer	*body;
-	int64_t		 length = -1;
-	const bool	 is_late = c->paid.is_attached &&
-			    !(c->run.rebought_attempt > 0 &&
-			    c->replay.attempt > c->run.rebought_attempt);
+	const bool is_late = c->paid.is_attached &&
+	    !(c->run.rebought_attempt > 0 &&
+	    c->replay.attempt > c->run.rebought_attempt);
+	SCOPED_EVBUFFER struct evbuffer *body = NULL;
+	int64_t length = -1;
 
-	if (info->state == RECORDING_PENDING || (info->state == RECORDING_LIVE ?
-	    c->replay.is_abandoned && is_late : !is_ended) ||
-	    (is_late && info->state > RECORDING_COMPLETE) ||
-	    (info->has_credential && c->run.only_replays) ||
-	    prefer_wait_replaces(c, info) || !add_headers(c, info))
+	if (info->state == RECORDING_PENDING)
+		return false;
+	if (info->state == RECORDING_LIVE && c->replay.is_abandoned && is_late)
+		return false;
+	if (info->state != RECORDING_LIVE && !is_ended)
+		return false;
+	if (is_late && info->state > RECORDING_COMPLETE)
+		return false;
+	if (info->has_credential && c->run.only_replays)
+		return false;
+	if (prefer_wait_replaces(c, info) || !add_headers(c, info))
 		return false;
 	if (info->state == RECORDING_UNKNOWN)
 		answer_add_header(c->caller.request, "x-payonce-outcome",
@@ -163,38 +181,32 @@ start(struct call *c, const struct recording_info *info, bool is_ended)
 		length = info->size - info->body_at;
 	caller_start(&c->caller, info->status, length);
 	c->replay.offset = body != NULL ? info->size : info->body_at;
-	if (body != NULL) {
+	if (body != NULL)
 		caller_write(&c->caller, body);
-		evbuffer_free(body);
-	}
 	return true;
 }
 
 static bool
 send_piece(struct call *c, int64_t size)
 {
-	static char	 data[PIECE];
-	struct evbuffer	*piece = evbuffer_new();
-	int64_t		 left = size - c->replay.offset;
-	ssize_t		 n = pread(c->replay.fd, data, left < PIECE ?
-			    (size_t)left : PIECE, c->replay.offset);
-	bool		 is_sent = piece != NULL && n > 0 &&
-			    evbuffer_add(piece, data, (size_t)n) == 0;
+	static char data[PIECE];
+	SCOPED_EVBUFFER struct evbuffer *piece = evbuffer_new();
+	const ssize_t n = pread(c->replay.fd, data,
+	    (size_t)MIN(size - c->replay.offset, PIECE), c->replay.offset);
 
-	if (is_sent) {
-		response_put(c, data, (size_t)n);
-		caller_write(&c->caller, piece);
-		c->replay.offset += n;
-	}
+	if (piece == NULL || n <= 0 ||
+	    evbuffer_add(piece, data, (size_t)n) != 0)
+		return false;
+	response_put(c, data, (size_t)n);
+	caller_write(&c->caller, piece);
+	c->replay.offset += n;
 	/* A relay's recording is in memory, and nobody reads it again. */
-	if (is_sent && c->type == CALL_FREE && c->route.is_unlisted &&
+	if (c->type == CALL_FREE && c->route.is_unlisted &&
 	    c->replay.offset > RELAY_KEPT)
-		(void)fallocate(c->replay.fd, FALLOC_FL_PUNCH_HOLE |
-		    FALLOC_FL_KEEP_SIZE, RELAY_KEPT, c->replay.offset -
-		    RELAY_KEPT);
-	if (piece != NULL)
-		evbuffer_free(piece);
-	return is_sent;
+		(void)fallocate(c->replay.fd,
+		    FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, RELAY_KEPT,
+		    c->replay.offset - RELAY_KEPT);
+	return true;
 }
 
 /*

@@ -7,23 +7,29 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 
 enum { NUMBER_MAX = 18 };
 
 static void
 on_found(void *arg, const PGresult *res)
 {
-	struct call		*c = arg;
-	const struct conf_kind	*kind;
-	struct evbuffer		*out;
+	struct call *c = arg;
+	const struct conf_kind *kind = NULL;
 
 	call_move(c, CALL_ADMIT);
-	if (res == NULL || !caller_is_open(&c->caller) ||
-	    (out = evbuffer_new()) == NULL)
+	if (res == NULL || !caller_is_open(&c->caller))
 		return;
-	kind = PQntuples(res) == 0 ? NULL : conf_find_kind(c->gateway->conf,
-	    db_text(res, 0, "kind"));
+
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+
+	if (out == NULL)
+		return;
+	if (PQntuples(res) > 0)
+		kind = conf_find_kind(c->gateway->conf,
+		    db_text(res, 0, "kind"));
 	c->route.provider = kind != NULL ? kind->api : NULL;
 	if (c->route.provider == NULL ||
 	    rebuild_put_stream(c, res, 0, "/predictions", out) != 200)
@@ -31,7 +37,6 @@ on_found(void *arg, const PGresult *res)
 		    "no such stream.");
 	else
 		caller_send_body(&c->caller, "text/event-stream", out);
-	evbuffer_free(out);
 }
 
 /* The query is STREAM_LINK, the task's number, a dot and the token. */

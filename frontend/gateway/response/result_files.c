@@ -15,6 +15,7 @@
 #include "common/fdutil.h"
 #include "common/jtext.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/lib/server/service.h"
 #include "provider/links.h"
@@ -36,12 +37,13 @@ static bool
 put_file(struct evbuffer *out, const char *files, const char *path, bool is_hex)
 {
 	static const char digits[] = "0123456789abcdef";
-	struct stat	 st;
-	uint8_t		*piece = mem_alloc(PIECE);
-	char		*text = mem_alloc(PIECE * 2 + 1);
-	ssize_t		 n = -1;
-	size_t		 len = 0, i;
-	int		 fd = service_open_file(files, path, &st);
+	struct stat st;
+	SCOPED_TEXT char *bytes = mem_alloc(PIECE);
+	SCOPED_TEXT char *text = mem_alloc(PIECE * 2 + 1);
+	SCOPED_FD int fd = service_open_file(files, path, &st);
+	uint8_t *piece = (uint8_t *)bytes;
+	ssize_t n = -1;
+	size_t len = 0, i;
 
 	while (fd != -1 && piece != NULL && text != NULL) {
 		n = read(fd, piece + len, PIECE - len);
@@ -62,9 +64,6 @@ put_file(struct evbuffer *out, const char *files, const char *path, bool is_hex)
 		if (n <= 0)
 			break;
 	}
-	fd_close(&fd);
-	mem_free(piece);
-	mem_free(text);
 	return n == 0;
 }
 
@@ -97,19 +96,19 @@ is_here(const char *files, const char *path, struct stat *ret)
 char *
 response_path(const char *json, int64_t task, const char *files)
 {
-	struct stat	 st;
-	const char	*at = json;
-	struct jtext	 string = { 0 };
-	char		*path;
+	struct stat st;
+	const char *at = json;
+	struct jtext string = {};
 
 	while (json != NULL && jtext_next_string(&at, &string)) {
 		if (locate_response(string, (uint64_t)task, 0).at == NULL)
 			continue;
-		path = marked_path(string);
+
+		SCOPED_TEXT char *path = marked_path(string);
+
 		if (path != NULL &&
 		    (string.at == json || is_here(files, path, &st)))
-			return path;
-		mem_free(path);
+			return scope_take(&path);
 	}
 	return NULL;
 }
@@ -121,25 +120,25 @@ response_path(const char *json, int64_t task, const char *files)
 static struct jtext
 artifact_of(struct jtext string, struct jtext artifacts, bool is_old)
 {
-	struct jtext_iter	 it;
-	struct jtext		 file, url, found = { 0 };
-	char			*path = marked_path(string);
+	SCOPED_TEXT char *path = marked_path(string);
+	struct jtext_iter it;
+	struct jtext file;
 
 	jtext_iter_init(&it, artifacts);
-	while ((path != NULL || is_old) && found.at == NULL &&
-	    jtext_iter_next(&it, NULL, &file)) {
-		url = jtext_child(file, "url");
+	while ((path != NULL || is_old) && jtext_iter_next(&it, NULL, &file)) {
+		const struct jtext url = jtext_child(file, "url");
+
 		if (jtext_type(jtext_child(file, "path")) != JTEXT_STRING ||
 		    jtext_type(jtext_child(file, "type")) != JTEXT_STRING)
 			continue;
-		if (url.at == NULL ? path != NULL &&
-		    jtext_is(jtext_child(file, "path"), path) :
-		    is_old && url.len == string.len &&
+		if (url.at == NULL && path != NULL &&
+		    jtext_is(jtext_child(file, "path"), path))
+			return file;
+		if (url.at != NULL && is_old && url.len == string.len &&
 		    memcmp(url.at, string.at, url.len) == 0)
-			found = file;
+			return file;
 	}
-	mem_free(path);
-	return found;
+	return (struct jtext){};
 }
 
 /* How the provider had sent an inline file: the rule that finds it tells. */
@@ -147,15 +146,14 @@ static const char *
 encoding_of(const struct provider *p, const char *json, struct jtext string,
     struct poll_verdict *cache)
 {
-	char	*saved;
-	size_t	 i;
+	if (cache->result == NULL) {
+		SCOPED_TEXT char *saved = mem_printf("{\"output\":%s}", json);
 
-	if (cache->result == NULL &&
-	    (saved = mem_printf("{\"output\":%s}", json)) != NULL) {
-		(void)provider_read_saved(p, NULL, saved, strlen(saved), cache);
-		mem_free(saved);
+		if (saved != NULL)
+			(void)provider_read_saved(p, NULL, saved, strlen(saved),
+			    cache);
 	}
-	for (i = 0; i < cache->nartifacts; i++)
+	for (size_t i = 0; i < cache->nartifacts; i++)
 		if (jtext_is(string, cache->artifacts[i].value))
 			return cache->artifacts[i].encoding;
 	return "base64";
@@ -166,10 +164,9 @@ static bool
 put_artifact(struct evbuffer *out, struct jtext string, struct jtext file,
     const char *encoding, const char *files)
 {
-	const struct jtext	 type = jtext_child(file, "type");
-	struct stat		 st;
-	char			*path = NULL;
-	bool			 is_whole;
+	const struct jtext type = jtext_child(file, "type");
+	SCOPED_TEXT char *path = NULL;
+	struct stat st;
 
 	if (jtext_dup_text(jtext_child(file, "path"), &path) != 0)
 		return false;
@@ -177,15 +174,15 @@ put_artifact(struct evbuffer *out, struct jtext string, struct jtext file,
 	    st.st_size <= TEXT_MAX)
 		encoding = "url";
 	if (encoding == NULL)
-		is_whole = evbuffer_add(out, string.at, string.len) == 0;
-	else
-		is_whole = evbuffer_add(out, "\"", 1) == 0 &&
-		    (strcmp(encoding, "url") != 0 || evbuffer_add_printf(out,
-		    "data:%.*s;base64,", (int)type.len - 2, type.at + 1) > 0) &&
-		    put_file(out, files, path, strcmp(encoding, "hex") == 0) &&
-		    evbuffer_add(out, "\"", 1) == 0;
-	mem_free(path);
-	return is_whole;
+		return evbuffer_add(out, string.at, string.len) == 0;
+	if (evbuffer_add(out, "\"", 1) != 0)
+		return false;
+	if (strcmp(encoding, "url") == 0 && evbuffer_add_printf(out,
+	    "data:%.*s;base64,", (int)type.len - 2, type.at + 1) <= 0)
+		return false;
+	if (!put_file(out, files, path, strcmp(encoding, "hex") == 0))
+		return false;
+	return evbuffer_add(out, "\"", 1) == 0;
 }
 
 /*
@@ -194,12 +191,10 @@ put_artifact(struct evbuffer *out, struct jtext string, struct jtext file,
 static bool
 is_linked(const struct provider *p, struct jtext string)
 {
-	char		 id[LINK_ID_MAX], *url = NULL;
-	const bool	 is_file = jtext_dup_text(string, &url) == 0 &&
-			    link_is_file(p, url, id);
+	SCOPED_TEXT char *url = NULL;
+	char id[LINK_ID_MAX];
 
-	mem_free(url);
-	return is_file;
+	return jtext_dup_text(string, &url) == 0 && link_is_file(p, url, id);
 }
 
 /*
@@ -210,31 +205,32 @@ bool
 put_json(struct evbuffer *out, const char *json, const char *files,
     const PGresult *res, int row, const struct provider *p, bool keeps_urls)
 {
-	const bool		 is_old = !keeps_urls &&
-				    answer_is_old(res, row, p);
-	const char		*list = db_text(res, row, "files");
-	const char		*at = json, *done = json;
-	struct poll_verdict	 cache = { 0 };
-	struct jtext		 string = { 0 }, file;
-	struct buf		 artifacts;
-	bool			 is_whole;
+	const bool is_old = !keeps_urls && answer_is_old(res, row, p);
+	const char *list = db_text(res, row, "files");
+	SCOPED(poll_verdict_done) struct poll_verdict cache = {};
+	SCOPED_BUF struct buf artifacts = { .max = TEXT_MAX };
+	const char *done = json;
+	struct jtext string = {};
 
-	buf_init(&artifacts, TEXT_MAX);
-	is_whole = list == NULL ||
-	    jtext_clean_saved(list, strlen(list), &artifacts) == 0;
-	while (is_whole && jtext_next_string(&at, &string)) {
-		file = artifact_of(string, jtext_of(&artifacts), is_old);
+	if (list != NULL &&
+	    jtext_clean_saved(list, strlen(list), &artifacts) != 0)
+		return false;
+	for (const char *at = json; jtext_next_string(&at, &string);) {
+		const struct jtext file = artifact_of(string,
+		    jtext_of(&artifacts), is_old);
+		const char *encoding = NULL;
+
 		if (file.at == NULL || is_linked(p, string))
 			continue;
-		is_whole = evbuffer_add(out, done, (size_t)(string.at -
-		    done)) == 0 && put_artifact(out, string, file,
-		    jtext_starts(string, ARTIFACT_MARK) ? encoding_of(p, json,
-		    string, &cache) : NULL, files);
+		if (evbuffer_add(out, done, (size_t)(string.at - done)) != 0)
+			return false;
+		if (jtext_starts(string, ARTIFACT_MARK))
+			encoding = encoding_of(p, json, string, &cache);
+		if (!put_artifact(out, string, file, encoding, files))
+			return false;
 		done = at;
 	}
-	poll_verdict_done(&cache);
-	buf_done(&artifacts);
-	return is_whole && evbuffer_add(out, done, strlen(done)) == 0;
+	return evbuffer_add(out, done, strlen(done)) == 0;
 }
 
 /* The whole answer is one file: speech, for one. */

@@ -6,10 +6,13 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/jtext.h"
 #include "common/mem.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "frontend/lib/report/causes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/events.h"
@@ -54,21 +57,21 @@ note_refusal(struct call *c, const PGresult *res, int row, int status)
 		code = "outcome_unknown";
 	else if (text_is_same(state, "PENDING") && refusal != NULL)
 		code = refusal;		/* see payonce.call_states() */
+	else if (text_is_same(state, "CANCELED"))
+		code = "canceled";
 	else
-		code = text_is_same(state, "CANCELED") ? "canceled" :
-		    "files_elsewhere";
+		code = "files_elsewhere";
 	(void)strlcpy(c->caller.refusal, code, sizeof(c->caller.refusal));
 }
 
 static void
 put_parked_in_run(const struct call *c, const char *cause, struct evbuffer *out)
 {
-	char	*text = cause_error(cause, c->task, true);
+	SCOPED_TEXT char *text = cause_error(cause, c->task, true);
 
 	(void)evbuffer_drain(out, evbuffer_get_length(out));
 	answer_put_error(out, HTTP_PARKED, "outcome_unknown",
-	    text != NULL ? text : "");
-	mem_free(text);
+	    text_or_empty(text));
 }
 
 /* A 424 for a task that has not failed leaves the call open for a retry. */
@@ -97,7 +100,6 @@ respond(struct call *c, const PGresult *res, int row, int status,
 	caller_write(&c->caller, out);
 	caller_finish(&c->caller, status != HTTP_PARKED ||
 	    text_is_same(db_text(res, row, "status"), "FAILED"));
-	evbuffer_free(out);
 }
 
 /*
@@ -126,12 +128,12 @@ put_as_stream(struct call *c, const PGresult *res, int row,
 void
 task_row_send_result(struct call *c, const PGresult *res, int row)
 {
-	struct evbuffer	*out = evbuffer_new();
-	const char	*type = JSON;
-	char		 first = '\0';
-	bool		 is_stream = db_text(res, row, "stream") != NULL ||
-			    db_text(res, row, "stream_path") != NULL;
-	int		 status;
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+	const char *type = JSON;
+	char first = '\0';
+	bool is_stream = db_text(res, row, "stream") != NULL ||
+	    db_text(res, row, "stream_path") != NULL;
+	int status;
 
 	if (out == NULL)
 		return;
@@ -153,10 +155,10 @@ void
 task_row_send_state(struct call *c, const PGresult *res, int row,
     const char *id)
 {
-	const bool	 is_first = c->route.url.what == SERVED_SUBMIT;
-	const char	*output = db_text(res, row, "output");
-	struct evbuffer	*out = evbuffer_new();
-	int		 status = 0;
+	const bool is_first = c->route.url.what == SERVED_SUBMIT;
+	const char *output = db_text(res, row, "output");
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+	int status = 0;
 
 	if (out == NULL)
 		return;
@@ -166,10 +168,8 @@ task_row_send_state(struct call *c, const PGresult *res, int row,
 		status = rebuild_put_poll(c, res, row, out);
 	if (status == 0)
 		status = rebuild_put_state(c, res, row, id, out);
-	if (status == 0)
-		evbuffer_free(out);
-	else
-		respond(c, res, row, status == 200 && is_first ?
-		    provider_accept_status(c->route.provider) : status, JSON,
-		    out);
+	if (status == 200 && is_first)
+		status = provider_accept_status(c->route.provider);
+	if (status != 0)
+		respond(c, res, row, status, JSON, out);
 }

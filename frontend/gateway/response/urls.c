@@ -9,6 +9,7 @@
 
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "provider/json.h"
 
@@ -18,17 +19,16 @@ enum { BASE_MAX = 4096 };
 static char *
 link_base(const struct call *c)
 {
-	struct buf	 b;
+	SCOPED_BUF struct buf b = { .max = BASE_MAX };
 
 	if (!c->route.is_unlisted)
 		return mem_printf("%s%.*s", c->origin, (int)c->route.base_len,
 		    c->url);
-	buf_init(&b, BASE_MAX);
-	if (google_upload_put_origin(c, &b) == 0 &&
-	    buf_printf(&b, "/%s", c->route.kind->prefix) == 0)
-		return buf_steal(&b, NULL);
-	buf_done(&b);
-	return NULL;
+	google_upload_put_origin(c, &b);
+	buf_printf(&b, "/%s", c->route.kind->prefix);
+	if (buf_status(&b) != 0)
+		return NULL;
+	return buf_steal(&b, NULL);
 }
 
 /*
@@ -39,29 +39,28 @@ link_base(const struct call *c)
 static int
 link_stream(const struct call *c, const char *body, size_t len, struct buf *out)
 {
-	struct buf	 clean;
-	struct jtext	 url = { 0 };
-	const char	*path, *end;
-	int		 rc = PO_ENOENT;
+	SCOPED_BUF struct buf clean = { .max = URLS_BODY_MAX };
 
-	buf_init(&clean, URLS_BODY_MAX);
-	if (memmem(body, len, "\"stream\"", 8) != NULL &&
-	    jtext_clean(body, len, &clean) == 0 &&
-	    (c->preloaded.origin[0] == '\0' ||
-	    jtext_is_empty(json_at(jtext_of(&clean), "output"))))
-		url = json_at(jtext_of(&clean), "urls/stream");
-	if (url.at != NULL && jtext_starts(url, "http")) {
-		end = url.at + url.len - 1;
-		path = url.at + 1 + url_origin_len(url.at + 1);
-		if (path[0] != '/' || path >= end)
-			path = "/\"";
-		rc = buf_printf(out, "%.*s\"%s%.*s?" STREAM_LINK "%s.%s%s",
-		    (int)(url.at - buf_text(&clean)), buf_text(&clean),
-		    c->origin, (int)strcspn(path, "?#\""), path, c->task,
-		    c->ended.token, end);
-	}
-	buf_done(&clean);
-	return rc;
+	if (memmem(body, len, "\"stream\"", 8) == NULL ||
+	    jtext_clean(body, len, &clean) != 0)
+		return PO_ENOENT;
+	if (c->preloaded.origin[0] != '\0' &&
+	    !jtext_is_empty(json_at(jtext_of(&clean), "output")))
+		return PO_ENOENT;
+
+	const struct jtext url = json_at(jtext_of(&clean), "urls/stream");
+
+	if (url.at == NULL || !jtext_starts(url, "http"))
+		return PO_ENOENT;
+
+	const char *end = url.at + url.len - 1;
+	const char *path = url.at + 1 + url_origin_len(url.at + 1);
+
+	if (path[0] != '/' || path >= end)
+		path = "/\"";
+	return buf_printf(out, "%.*s\"%s%.*s?" STREAM_LINK "%s.%s%s",
+	    (int)(url.at - buf_text(&clean)), buf_text(&clean), c->origin,
+	    (int)strcspn(path, "?#\""), path, c->task, c->ended.token, end);
 }
 
 static bool
@@ -82,12 +81,13 @@ bool
 urls_redirect(const struct call *c, const char *body, size_t len,
     struct evbuffer *out)
 {
-	struct buf	 polled, linked;
-	char		*base = has_poll_urls(c) ? link_base(c) : NULL;
-	bool		 is_changed = false;
+	SCOPED_BUF struct buf polled = { .max = (size_t)2 * URLS_BODY_MAX };
+	SCOPED_BUF struct buf linked = { .max = polled.max };
+	SCOPED_TEXT char *base = NULL;
+	bool is_changed = false;
 
-	buf_init(&polled, (size_t)2 * URLS_BODY_MAX);
-	buf_init(&linked, (size_t)2 * URLS_BODY_MAX);
+	if (has_poll_urls(c))
+		base = link_base(c);
 	if (base != NULL && provider_redirect_urls(c->route.provider, body, len,
 	    c->origin, base, &polled) == 0) {
 		body = buf_text(&polled);
@@ -100,9 +100,5 @@ urls_redirect(const struct call *c, const char *body, size_t len,
 		len = buf_left(&linked);
 		is_changed = true;
 	}
-	is_changed = is_changed && evbuffer_add(out, body, len) == 0;
-	buf_done(&linked);
-	buf_done(&polled);
-	mem_free(base);
-	return is_changed;
+	return is_changed && evbuffer_add(out, body, len) == 0;
 }

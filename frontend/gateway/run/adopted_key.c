@@ -8,6 +8,7 @@
 
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "conf/runs.h"
 #include "frontend/gateway/call.h"
 #include "provider/forward.h"
@@ -18,12 +19,12 @@ enum { KINDS_MAX = 1 << 20 };
 bool
 adopted_key_is_marked(const char *key_path)
 {
-	char		*path = key_path != NULL ?
-			    mem_printf("%s" ADOPTED_SUFFIX, key_path) : NULL;
-	const bool	 is_marked = path == NULL || access(path, F_OK) == 0;
+	if (key_path == NULL)
+		return true;
 
-	mem_free(path);
-	return is_marked;
+	SCOPED_TEXT char *path = mem_printf("%s" ADOPTED_SUFFIX, key_path);
+
+	return path == NULL || access(path, F_OK) == 0;
 }
 
 bool
@@ -74,11 +75,10 @@ adopted_key_refuse(struct call *c)
 char *
 adopted_key_list_others(const struct call *c)
 {
-	const struct conf	*conf = c->gateway->conf;
-	struct buf		 list;
-	bool			 has_adopted = false;
+	const struct conf *conf = c->gateway->conf;
+	SCOPED_BUF struct buf list = { .max = KINDS_MAX };
+	bool has_adopted = false;
 
-	buf_init(&list, KINDS_MAX);
 	/* No kind has this name, and an empty list would allow all. */
 	if (buf_putc(&list, '-') != 0)
 		fatalx("out of memory for the list of kinds");
@@ -88,10 +88,9 @@ adopted_key_list_others(const struct call *c)
 			has_adopted = true;
 		else if (conf_client_allows(c->rights, k->name))
 			(void)buf_printf(&list, " %s", k->name);
-	if (has_adopted)
-		return buf_steal(&list, NULL);
-	buf_done(&list);
-	return NULL;
+	if (!has_adopted)
+		return NULL;
+	return buf_steal(&list, NULL);
 }
 
 bool

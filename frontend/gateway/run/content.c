@@ -12,12 +12,16 @@
  * A ticket's file has a new name at each start.  That name is replaced inside
  * a text too, such as a tool's result or a link, whichever vendor gets it.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/codec.h"
 #include "common/err.h"
 #include "common/jtext.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "provider/forward.h"
 #include "provider/unlisted_api.h"
@@ -85,15 +89,16 @@ put_digest(struct buf *list, struct jtext string)
 	if (sha256_new(&sum) != 0)
 		return PO_ENOMEM;
 	while (is_valid && at < end) {
-		size_t	 len = end - at < PIECE ? (size_t)(end - at) : PIECE;
+		size_t	 len = MIN((size_t)(end - at), PIECE);
 		size_t	 used = 0;
 
 		is_valid = codec_decode(&decoder, at, len, bytes, &used) == 0;
 		sha256_add(sum, bytes, used);
 		at += len;
 	}
-	return sha256_end(&sum, digest) != 0 ? PO_ENOMEM :
-	    buf_printf(list, "[\"%s\"]", is_valid ? digest : "");
+	if (sha256_end(&sum, digest) != 0)
+		return PO_ENOMEM;
+	return buf_printf(list, "[\"%s\"]", text_if(is_valid, digest));
 }
 
 /* As ticket_name_each().  A very long string is a file's bytes. */
@@ -105,55 +110,54 @@ each_name(struct jtext string, ticket_name_fn *visit, void *arg)
 	return ticket_name_each(string, visit, arg);
 }
 
-static int
+static void
 put_separator(struct buf *list)
 {
-	return buf_putc(list, buf_left(list) > 0 ? ',' : '[');
+	buf_putc(list, buf_left(list) > 0 ? ',' : '[');
 }
 
 static int
 collect_name(void *arg, const char *name, size_t len)
 {
-	struct buf	*list = arg;
-	int		 rc = put_separator(list);
+	struct buf *list = arg;
 
-	if (rc == 0)
-		rc = buf_puts(list, "{\"name\":");
-	if (rc == 0)
-		rc = ticket_name_put(list, name, len);
-	return rc == 0 ? buf_putc(list, '}') : rc;
+	put_separator(list);
+	buf_puts(list, "{\"name\":");
+	ticket_name_put(list, name, len);
+	buf_putc(list, '}');
+	return buf_status(list);
 }
 
 int
 content_collect(struct call *c)
 {
-	const char	*at = buf_text(&c->order.body);
-	struct jtext	 string;
-	struct buf	 list;
-	bool		 with_tickets;
-	int		 rc = 0;
-
 	if (!run_is_owned(c->gateway, &c->run, c->client))
 		return 0;
-	buf_init(&list, FORWARD_MAX);
-	with_tickets = has_tickets(c);
-	while (rc == 0 && jtext_next_string(&at, &string)) {
-		const bool	 is_link = may_name_file(string, with_tickets);
 
-		if (is_link || is_inline(string)) {
-			rc = put_separator(&list);
-			if (rc == 0 && is_link)
-				rc = buf_put(&list, string.at, string.len);
-			else if (rc == 0)
-				rc = put_digest(&list, string);
+	const bool with_tickets = has_tickets(c);
+	const char *at = buf_text(&c->order.body);
+	SCOPED_BUF struct buf list = { .max = FORWARD_MAX };
+	struct jtext string;
+
+	while (jtext_next_string(&at, &string)) {
+		if (may_name_file(string, with_tickets)) {
+			put_separator(&list);
+			buf_put(&list, string.at, string.len);
+		} else if (is_inline(string)) {
+			put_separator(&list);
+			if (put_digest(&list, string) != 0)
+				return PO_ENOMEM;
 		}
-		if (rc == 0)
-			rc = each_name(string, collect_name, &list);
+		if (buf_status(&list) != 0 ||
+		    each_name(string, collect_name, &list) != 0)
+			return PO_ENOMEM;
 	}
-	if (rc == 0 && buf_left(&list) > 0 && (rc = buf_putc(&list, ']')) == 0)
-		c->preloaded.urls = buf_steal(&list, NULL);
-	buf_done(&list);
-	return rc;
+	if (buf_left(&list) == 0)
+		return 0;
+	if (buf_putc(&list, ']') != 0)
+		return PO_ENOMEM;
+	c->preloaded.urls = buf_steal(&list, NULL);
+	return 0;
 }
 
 void
@@ -176,7 +180,9 @@ replace_name(void *arg, const char *name, size_t len)
 		return 0;
 	rc = buf_put(r->body, r->done, (size_t)(name - r->done));
 	r->done = name + len;
-	return rc == 0 ? ticket_name_respell(r->body, quoted, name, len) : rc;
+	if (rc != 0)
+		return rc;
+	return ticket_name_respell(r->body, quoted, name, len);
 }
 
 /*
@@ -215,9 +221,12 @@ identify(struct call *c, const PGresult *res, bool is_fallback)
 	}
 	if (!is_fallback)
 		is_changed = r.done != buf_text(&sent);
-	if (rc == 0 && is_changed && (rc = buf_puts(body, r.done)) == 0)
-		rc = is_fallback ? identity_add_fallback(c) :
-		    identity_compute(c);
+	if (rc == 0 && is_changed && (rc = buf_puts(body, r.done)) == 0) {
+		if (is_fallback)
+			rc = identity_add_fallback(c);
+		else
+			rc = identity_compute(c);
+	}
 	buf_done(body);
 	*body = sent;
 	return rc;

@@ -5,49 +5,48 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/db_pipeline.h"
 
 enum { ENTRY_MAX = 4 << 20, PATH_SHOWN = 200 };
 
-int
-count_put_member(struct buf *out, const char *name, const char *text,
-    size_t len)
+void
+count_begin_entry(struct buf *entry, const struct run_call *r,
+    const char *client, const char *code)
 {
-	const int	 rc = buf_printf(out, "%s\"%s\":", buf_left(out) == 0 ?
-			    ",{" : ",", name);
-
-	return rc == 0 ? text_put_json(out, text, len) : rc;
+	jout_object(entry, NULL);
+	jout_string(entry, "client", client);
+	jout_string(entry, "name", r->name);
+	jout_string(entry, "attempt", r->attempt);
+	jout_string(entry, "code", code);
 }
 
-bool
-count_begin_entry(struct buf *out, const struct run_call *r, const char *client,
-    const char *code)
+void
+count_end_entry(struct gateway *g, struct buf *entry)
 {
-	return count_put_member(out, "client", client, strlen(client)) == 0 &&
-	    count_put_member(out, "name", r->name, strlen(r->name)) == 0 &&
-	    count_put_member(out, "attempt", r->attempt,
-	    strlen(r->attempt)) == 0 &&
-	    count_put_member(out, "code", code, strlen(code)) == 0;
+	jout_end_object(entry);
+	if (buf_status(entry) == 0)
+		(void)buf_printf(&g->refusals, ",%s", buf_text(entry));
 }
 
-/* A full list loses the count, and nothing else. */
 static void
 add_entry(struct gateway *g, const struct run_call *r, const char *client,
     const char *code, const char *path, const struct served_url *url,
     const char *response)
 {
-	struct buf	 entry;
+	SCOPED_BUF struct buf entry = { .max = ENTRY_MAX };
 
-	buf_init(&entry, ENTRY_MAX);
-	if (count_begin_entry(&entry, r, client, code) &&
-	    count_put_member(&entry, "path", path, text_clip(path,
-	    strcspn(path, "?"), PATH_SHOWN)) == 0 && (response == NULL ||
-	    (count_put_member(&entry, "request_id", url->id,
-	    url->id_len) == 0 && count_put_member(&entry, "response", response,
-	    strlen(response)) == 0)))
-		(void)buf_printf(&g->refusals, "%s}", buf_text(&entry));
-	buf_done(&entry);
+	count_begin_entry(&entry, r, client, code);
+	jout_bytes(&entry, "path", path,
+	    text_clip(path, strcspn(path, "?"), PATH_SHOWN));
+	if (response != NULL) {
+		jout_bytes(&entry, "request_id", url->id, url->id_len);
+		jout_string(&entry, "response", response);
+	}
+	count_end_entry(g, &entry);
 	call_flush(g);
 }
 
@@ -72,7 +71,7 @@ count_to_price(struct gateway *g, const struct run_call *r, const char *client,
 	char	 key[2 * PATH_SHOWN];
 
 	(void)snprintf(key, sizeof(key), "%s%s%s", vendor,
-	    path[0] == '/' ? "" : "/", path);
+	    text_if(path[0] != '/', "/"), path);
 	add_entry(g, r, client, "to_price", key, NULL, NULL);
 }
 
@@ -110,7 +109,7 @@ count_refusal(struct call *c)
 	if (strcmp(code, "no_such_path") == 0 ||
 	    strcmp(code, "unpriced_path") == 0 ||
 	    strcmp(code, "not_relayed") == 0)
-		path = c->route.bare != NULL ? c->route.bare : c->url;
+		path = text_or(c->route.bare, c->url);
 	else if (strcmp(code, "misplaced_key") == 0)
 		path = c->preloaded.origin;
 	else if (strcmp(code, "too_large") == 0 ||

@@ -7,10 +7,13 @@
 #include <fcntl.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/log.h"
+#include "common/scope.h"
 #include "common/statedir/disk.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "provider/forward.h"
 #include "provider/unlisted_api.h"
 
@@ -50,7 +53,7 @@ download_end(struct call *c)
 		return;
 	type = evhttp_find_header(evhttp_request_get_output_headers(
 	    c->caller.request), "Content-Type");
-	(void)strlcpy(r->type, type != NULL ? type : "application/octet-stream",
+	(void)strlcpy(r->type, text_or(type, "application/octet-stream"),
 	    sizeof(r->type));
 	text_clean(r->type, strlen(r->type));
 	r->needs_save = true;
@@ -61,13 +64,10 @@ download_end(struct call *c)
 static bool
 has_room(const struct gateway *g, size_t size)
 {
-	const uint64_t	 unwritten = pipeline_bytes(g->pipeline) + size;
-	int		 fd = open(g->bodies, O_PATH | O_CLOEXEC);
-	const bool	 fits = fd == -1 ||
-			    disk_has_room(fd, 2 * unwritten + MARGIN_BYTES);
+	const uint64_t unwritten = pipeline_bytes(g->pipeline) + size;
+	SCOPED_FD int fd = open(g->bodies, O_PATH | O_CLOEXEC);
 
-	fd_close(&fd);
-	return fits;
+	return fd == -1 || disk_has_room(fd, 2 * unwritten + MARGIN_BYTES);
 }
 
 void
@@ -113,20 +113,25 @@ put_copy(struct call *c, const char *escaped, struct evbuffer *out)
 		return false;
 	response_put(c, (const char *)bytes, len);
 	PQfreemem(bytes);
-	return buf_left(body) == len && ((urls_may_change(c) &&
-	    urls_redirect(c, buf_text(body), len, out)) ||
-	    evbuffer_add(out, buf_text(body), len) == 0);
+	if (buf_left(body) != len)
+		return false;
+	if (urls_may_change(c) && urls_redirect(c, buf_text(body), len, out))
+		return true;
+	return evbuffer_add(out, buf_text(body), len) == 0;
 }
 
 static void
 on_copy(void *arg, const PGresult *res)
 {
-	struct call	*c = arg;
-	struct evbuffer	*out;
+	struct call *c = arg;
 
 	call_move(c, CALL_ADMIT);
-	if (res == NULL || !caller_is_open(&c->caller) ||
-	    (out = evbuffer_new()) == NULL)
+	if (res == NULL || !caller_is_open(&c->caller))
+		return;
+
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+
+	if (out == NULL)
 		return;
 	if (db_text(res, 0, "body") == NULL)
 		caller_fail(&c->caller, 410, "purged", "payonce's copy of this "
@@ -140,7 +145,6 @@ on_copy(void *arg, const PGresult *res)
 		    sizeof(c->response.type));
 		caller_send_body(&c->caller, c->response.type, out);
 	}
-	evbuffer_free(out);
 }
 
 /* A transaction takes one copy, since all its results are in memory. */

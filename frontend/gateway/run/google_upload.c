@@ -9,10 +9,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/choice.h"
 #include "common/codec.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "provider/forward.h"
 
@@ -26,47 +28,44 @@ google_upload_take_type(struct call *c)
 	c->run.upload_type = url_take_parameter(c->url, TYPE_PARAMETER);
 }
 
-static int
+static void
 put_encoded(struct buf *out, const char *before, const char *text)
 {
 	if (text == NULL)
-		return 0;
-	return buf_puts(out, before) != 0 ? PO_ENOMEM : codec_put_percent(out,
-	    text, strlen(text), CODEC_COMPONENT);
+		return;
+	buf_puts(out, before);
+	(void)codec_put_percent(out, text, strlen(text), CODEC_COMPONENT);
 }
 
 int
 google_upload_put_origin(const struct call *c, struct buf *out)
 {
-	int	 rc = buf_puts(out, c->origin);
-
-	if (rc == 0 && c->run.name[0] != '\0' &&
-	    (rc = put_encoded(out, "/run/", c->run.name)) == 0)
-		rc = put_encoded(out, "/", c->run.attempt);
-	return rc;
+	buf_puts(out, c->origin);
+	if (c->run.name[0] != '\0') {
+		put_encoded(out, "/run/", c->run.name);
+		put_encoded(out, "/", c->run.attempt);
+	}
+	return buf_status(out);
 }
 
 bool
 google_upload_redirect(struct call *c, const char *name, const char *value)
 {
-	struct evhttp_request	*request = c->caller.request;
-	const char		*query = strchr(value, '?');
-	struct buf		 url;
-	bool			 is_made;
+	struct evhttp_request *request = c->caller.request;
+	const char *query = strchr(value, '?');
+	SCOPED_BUF struct buf url = { .max = URL_MAX };
 
 	if (strcasecmp(name, "x-goog-upload-url") != 0 || query == NULL)
 		return false;
-	buf_init(&url, URL_MAX);
-	is_made = google_upload_put_origin(c, &url) == 0 &&
-	    buf_printf(&url, "%.*s%s", (int)strcspn(c->url, "?"), c->url,
-	    query) == 0 &&
-	    put_encoded(&url, "&key=", header_key(request)) == 0 &&
-	    put_encoded(&url, "&" TYPE_PARAMETER "=", header_find(request,
-	    "X-Goog-Upload-Header-Content-Type")) == 0;
-	if (is_made)
-		answer_add_header(request, name, buf_text(&url));
-	buf_done(&url);
-	return is_made;
+	google_upload_put_origin(c, &url);
+	buf_printf(&url, "%.*s%s", (int)strcspn(c->url, "?"), c->url, query);
+	put_encoded(&url, "&key=", header_key(request));
+	put_encoded(&url, "&" TYPE_PARAMETER "=",
+	    header_find(request, "X-Goog-Upload-Header-Content-Type"));
+	if (buf_status(&url) != 0)
+		return false;
+	answer_add_header(request, name, buf_text(&url));
+	return true;
 }
 
 static bool
@@ -89,15 +88,22 @@ google_upload_put_part(const struct call *c, char ret[GOOGLE_UPLOAD_PART])
 	uint64_t	 offset;
 
 	if (!forward_is_upload(c->route.bare, &c->route.url) || at == NULL ||
-	    num_parse_u64(at, INT64_MAX, &offset) != 0 ||
-	    (is_last ? offset == 0 : !has_command(c, "upload")) ||
-	    sha256_text(c->url, strlen(c->url), session) != 0)
+	    num_parse_u64(at, INT64_MAX, &offset) != 0)
 		return false;
+	if ((is_last && offset == 0) || (!is_last && !has_command(c, "upload")))
+		return false;
+	if (sha256_text(c->url, strlen(c->url), session) != 0)
+		return false;
+
+	size_t size = c->order.size;
+
+	if (c->order.spool == NULL)
+		size = evbuffer_get_length(
+		    evhttp_request_get_input_buffer(c->caller.request));
 	(void)snprintf(ret, GOOGLE_UPLOAD_PART, "{\"session\":\"%s\",\"start\":"
 	    "%llu,\"size\":%zu,\"digest\":\"%s\",\"is_last\":%s}", session,
-	    (unsigned long long)offset, c->order.spool != NULL ? c->order.size :
-	    evbuffer_get_length(evhttp_request_get_input_buffer(
-	    c->caller.request)), c->order.digest, is_last ? "true" : "false");
+	    (unsigned long long)offset, size, c->order.digest,
+	    bool_text(is_last));
 	return true;
 }
 
@@ -105,19 +111,17 @@ google_upload_put_part(const struct call *c, char ret[GOOGLE_UPLOAD_PART])
 bool
 google_upload_identify(struct call *c)
 {
-	char	*text;
-	bool	 is_made;
-
 	if (c->order.digest[0] == '\0' || !has_command(c, "finalize") ||
 	    (!c->run.has_parts && !text_is_same(header_find(c->caller.request,
 	    "X-Goog-Upload-Offset"), "0")))
 		return false;
-	text = mem_printf("%s %s", c->order.digest, c->run.upload_type != NULL ?
-	    c->run.upload_type : "");
-	is_made = text != NULL && sha256_text(text, strlen(text),
-	    c->run.identity) == 0;
+
+	SCOPED_TEXT char *text = mem_printf("%s %s", c->order.digest,
+	    text_or_empty(c->run.upload_type));
+	const bool is_made = text != NULL &&
+	    sha256_text(text, strlen(text), c->run.identity) == 0;
+
 	memcpy(c->run.print, c->run.identity, sizeof(c->run.print));
-	mem_free(text);
 	return is_made;
 }
 

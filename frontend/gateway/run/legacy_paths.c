@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "provider/price/pricing.h"
 
@@ -22,20 +23,22 @@ has_path(const struct call *c, const char *url)
 static char *
 former_openai_url(const struct call *c)
 {
-	const struct route	*r = &c->route;
-	const char		*path = provider_path(r->provider, r->bare);
-	char			*url, *bare;
+	const struct route *r = &c->route;
+	const char *path = provider_path(r->provider, r->bare);
 
-	if (path == NULL || (url = mem_printf("/openai/v1%s", path)) == NULL)
+	if (path == NULL)
 		return NULL;
-	bare = unlisted_path_bare_url(r->kind, url);
-	mem_free(url);
-	if (text_is_same(bare, r->bare) ||
-	    (bare != NULL && has_path(c, bare))) {
-		mem_free(bare);
+
+	SCOPED_TEXT char *url = mem_printf("/openai/v1%s", path);
+
+	if (url == NULL)
 		return NULL;
-	}
-	return bare;
+
+	SCOPED_TEXT char *bare = unlisted_path_bare_url(r->kind, url);
+
+	if (bare == NULL || text_is_same(bare, r->bare) || has_path(c, bare))
+		return NULL;
+	return scope_take(&bare);
 }
 
 static char *
@@ -47,8 +50,9 @@ former_gemini_url(const struct call *c)
 	base += url_origin_len(base);
 	if (strncmp(r->bare + r->url.base_len, "/upload/v1/", 11) == 0)
 		return unlisted_path_bare_url(r->kind, c->url);
-	return strncmp(r->bare, base, strlen(base)) != 0 ? mem_strdup(r->bare) :
-	    NULL;
+	if (strncmp(r->bare, base, strlen(base)) == 0)
+		return NULL;
+	return mem_strdup(r->bare);
 }
 
 /* A copy of Kling's file has its price list, but may have another key. */
@@ -94,11 +98,14 @@ legacy_paths_url(const struct call *c)
 		return former_gemini_url(c);
 	if (is_kling(r->provider) || is_elevenlabs_sound(r))
 		return mem_strdup(r->bare);
-	return fnmatch("@(openai_@(compact|decisions)|together_text|"
+	if (fnmatch("@(openai_@(compact|decisions)|together_text|"
 	    "azure_openai_compact|@(ark|openrouter|xai)_image)", name,
-	    FNM_EXTMATCH) == 0 || (r->url.is_further &&
-	    (strcmp(vendor, "runway") == 0 || strcmp(vendor, "luma") == 0)) ?
-	    mem_strdup(r->bare) : NULL;
+	    FNM_EXTMATCH) == 0)
+		return mem_strdup(r->bare);
+	if (r->url.is_further &&
+	    (strcmp(vendor, "runway") == 0 || strcmp(vendor, "luma") == 0))
+		return mem_strdup(r->bare);
+	return NULL;
 }
 
 bool

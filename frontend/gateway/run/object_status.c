@@ -9,10 +9,15 @@
  * to know which jobs the program has polled to their end, and the closing lines
  * which of them have failed.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "provider/unlisted_api.h"
 
 enum { ID_MAX = 1024, POLL_MAX = 4 << 20, KEPT_MAX = 1 << 20 };
@@ -20,22 +25,21 @@ enum { ID_MAX = 1024, POLL_MAX = 4 << 20, KEPT_MAX = 1 << 20 };
 static void
 send_deleted(struct call *c)
 {
-	const char	*path = c->route.bare;
-	const size_t	 len = strcspn(path, "?");
-	const char	*id = (const char *)memrchr(path, '/', len) + 1;
-	struct evbuffer	*out = evbuffer_new();
-	struct buf	 quoted;
+	const char *path = c->route.bare;
+	const size_t len = strcspn(path, "?");
+	const char *id = (const char *)memrchr(path, '/', len) + 1;
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+	SCOPED_BUF struct buf json = { .max = (size_t)6 * ID_MAX + 32 };
 
-	buf_init(&quoted, (size_t)6 * ID_MAX);
-	if (out == NULL || text_put_json(&quoted, id, (size_t)(path + len -
-	    id)) != 0 || evbuffer_add_printf(out, "{\"id\":%s,\"deleted\":"
-	    "true}\n", buf_text(&quoted)) < 0)
+	jout_object(&json, NULL);
+	jout_bytes(&json, "id", id, (size_t)(path + len - id));
+	jout_bool(&json, "deleted", true);
+	jout_end_object(&json);
+	if (out == NULL || buf_status(&json) != 0 ||
+	    evbuffer_add_printf(out, "%s\n", buf_text(&json)) < 0)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
 	else
 		caller_send_json(&c->caller, 200, out);
-	buf_done(&quoted);
-	if (out != NULL)
-		evbuffer_free(out);
 }
 
 static void	note_unlisted(struct call *, const struct answer *);
@@ -43,10 +47,10 @@ static void	note_unlisted(struct call *, const struct answer *);
 static void
 send_last_seen(struct call *c)
 {
-	const struct answer	 a = { .status = 200, .body = c->run.last_seen,
-				    .body_len = strlen(c->run.last_seen),
-				    .headers = (const char *[]){ NULL } };
-	struct evbuffer		*out = evbuffer_new();
+	const struct answer a = { .status = 200, .body = c->run.last_seen,
+	    .body_len = strlen(c->run.last_seen),
+	    .headers = (const char *[]){ NULL } };
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
 
 	count_request(c->gateway, &c->run, c->client, "recalled",
 	    c->route.bare);
@@ -58,8 +62,6 @@ send_last_seen(struct call *c)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
 	else
 		caller_send_json(&c->caller, 200, out);
-	if (out != NULL)
-		evbuffer_free(out);
 }
 
 /*
@@ -140,28 +142,30 @@ object_status_note_end(struct call *c, const char *response)
 static void
 note_result(struct call *c, const struct answer *a)
 {
-	struct buf	 clean;
+	SCOPED_BUF struct buf clean = { .max = KEPT_MAX };
 
-	buf_init(&clean, KEPT_MAX);
-	object_status_note_end(c, jtext_clean(a->body, a->body_len,
-	    &clean) == 0 ? buf_text(&clean) : NULL);
-	buf_done(&clean);
+	if (jtext_clean(a->body, a->body_len, &clean) == 0)
+		object_status_note_end(c, buf_text(&clean));
+	else
+		object_status_note_end(c, NULL);
 }
 
 /* The response of a listed poll or result fetch. */
 static void
 note_listed(struct call *c, const struct answer *a)
 {
-	char			*id = mem_strndup(c->route.url.id,
-				    c->route.url.id_len);
+	SCOPED_TEXT char *id = mem_strndup(c->route.url.id,
+	    c->route.url.id_len);
 	const struct task_context task = { .request_id = id, .input = "{}",
-				    .input_len = 2 };
-	struct poll_verdict	 v = { .class = POLL_MISSED };
-	const bool		 is_poll = c->route.url.what == SERVED_POLL;
+	    .input_len = 2 };
+	SCOPED(poll_verdict_done) struct poll_verdict v = {
+	    .class = POLL_MISSED };
+	const bool is_poll = c->route.url.what == SERVED_POLL;
 
-	if (id != NULL && (is_poll || a->status != 200))
-		(void)(is_poll ? provider_read_poll : provider_read_result)(
-		    c->route.provider, &task, a, &v);
+	if (id != NULL && is_poll)
+		(void)provider_read_poll(c->route.provider, &task, a, &v);
+	else if (id != NULL && a->status != 200)
+		(void)provider_read_result(c->route.provider, &task, a, &v);
 	if (a->status == 200 && (!is_poll || v.class == POLL_DONE))
 		note_result(c, a);
 	else if (a->status == 200 && v.class != POLL_PENDING &&
@@ -171,8 +175,6 @@ note_listed(struct call *c, const struct answer *a)
 	if (v.class == POLL_FAILED)
 		count_request(c->gateway, &c->run, c->client, "failed",
 		    c->task);
-	poll_verdict_done(&v);
-	mem_free(id);
 }
 
 static void
@@ -186,7 +188,7 @@ note_unlisted(struct call *c, const struct answer *a)
 			continue;
 		one = unlisted_api_read_poll(conf->kinds[i].api, c->route.bare,
 		    a);
-		end = one > end ? one : end;
+		end = MAX(one, end);
 	}
 	if (end != UNLISTED_NO_FAILURE)
 		count_request(c->gateway, &c->run, c->client, end ==
@@ -207,9 +209,8 @@ is_json_lines(const char *text)
 static void
 note_object(struct call *c, const struct answer *a)
 {
-	struct buf	 clean;
+	SCOPED_BUF struct buf clean = { .max = KEPT_MAX };
 
-	buf_init(&clean, KEPT_MAX);
 	if (c->run.is_about_object && a->status == 200 &&
 	    a->body_len <= KEPT_MAX && strlen(a->body) == a->body_len &&
 	    text_valid_len(a->body, a->body_len) == a->body_len &&
@@ -219,7 +220,6 @@ note_object(struct call *c, const struct answer *a)
 	    UNLISTED_LIVE)
 		count_seen(c, a->body);
 	c->run.is_about_object = false;
-	buf_done(&clean);
 	if (c->run.owns_object)
 		note_unlisted(c, a);
 }
@@ -232,7 +232,6 @@ object_status_note_poll(struct call *c)
 				    c->route.url.what == SERVED_RESULT);
 	struct recording_info	 info;
 	struct answer		 a = { .headers = (const char *[]){ NULL } };
-	char			*body = NULL;
 
 	if (!may_be_in_run(c) || (!is_listed && !c->run.owns_object &&
 	    !c->run.is_about_object) || !caller_is_open(&c->caller) ||
@@ -247,8 +246,15 @@ object_status_note_poll(struct call *c)
 			object_status_note_end(c, NULL);
 		return;
 	}
-	if ((a.body = body = call_read_recording(c, info.body_at,
-	    (int64_t)a.body_len)) != NULL)
-		(is_listed ? note_listed : note_object)(c, &a);
-	mem_free(body);
+
+	SCOPED_TEXT char *body = call_read_recording(c, info.body_at,
+	    (int64_t)a.body_len);
+
+	if (body == NULL)
+		return;
+	a.body = body;
+	if (is_listed)
+		note_listed(c, &a);
+	else
+		note_object(c, &a);
 }

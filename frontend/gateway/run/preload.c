@@ -1,10 +1,12 @@
 /*
  * preload.c - reads the headers of a diverted request; see preload.h.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include <event2/keyvalq_struct.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "frontend/gateway/call.h"
 
@@ -27,7 +29,7 @@ remove_headers(struct evhttp_request *request)
 bool
 preload_is_origin(const char *text)
 {
-	const size_t	 len = text != NULL ? strlen(text) : 0;
+	const size_t	 len = strlen(text_or_empty(text));
 
 	return len > 0 && len < ORIGIN_MAX && url_origin_len(text) == len &&
 	    strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789:/._-[]") == len;
@@ -42,8 +44,7 @@ find_runtime(struct evhttp_request *request)
 	    { "axios/", "Node.js" }, { "/js ", "Node.js" } };
 	const char		*agent = header_find(request, "User-Agent");
 
-	for (size_t i = 0; agent != NULL && i < sizeof(marks) / sizeof(*marks);
-	    i++)
+	for (size_t i = 0; agent != NULL && i < countof(marks); i++)
 		if (strcasestr(agent, marks[i][0]) != NULL)
 			return marks[i][1];
 	return NULL;

@@ -2,11 +2,13 @@
  * protected_host.c - takes the credentials out of a request for a protected
  * host, before anything of it is stored; see provider/protected_host.h.
  */
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "provider/protected_host.h"
 
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/run/adopted_key.h"
 #include "provider/auth_token.h"
@@ -55,14 +57,15 @@ protected_host_leaks(const struct call *c)
 bool
 protected_host_pretend(struct call *c)
 {
-	struct evbuffer	*out;
-
 	if (!provider_is_protected(c->route.provider) ||
-	    evhttp_request_get_command(c->caller.request) != EVHTTP_REQ_POST ||
-	    (out = evbuffer_new()) == NULL)
+	    evhttp_request_get_command(c->caller.request) != EVHTTP_REQ_POST)
+		return false;
+
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+
+	if (out == NULL)
 		return false;
 	(void)evbuffer_add_printf(out, "%s", AUTH_TOKEN_PLACEHOLDER);
 	caller_send_json(&c->caller, 200, out);
-	evbuffer_free(out);
 	return true;
 }

@@ -5,9 +5,13 @@
 #include <string.h>
 
 #include "conf/runs.h"
+#include "common/choice.h"
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "frontend/gateway/run/adopted_key.h"
 #include "frontend/gateway/db_pipeline.h"
 #include "provider/forward.h"
@@ -19,22 +23,22 @@ enum { POLL_MS = 10, PARAMETER_MAX = 1 << 20 };
 static bool
 has_chat(const struct gateway *g, const struct conf_kind *account)
 {
-	const struct conf_kind	*k = g->conf->kinds;
-	struct served_url	 url;
-	bool			 is_found = false;
-	char			*bare;
+	for (size_t i = 0; i < g->conf->nkinds; i++) {
+		const struct conf_kind *k = &g->conf->kinds[i];
 
-	for (; !is_found && k < g->conf->kinds + g->conf->nkinds; k++) {
-		if (k->account != account || g->served[k - g->conf->kinds] ==
-		    NULL)
+		if (k->account != account || g->served[i] == NULL)
 			continue;
-		bare = conf_bare_url(k, "/account/chat/completions", false);
-		is_found = bare != NULL &&
+
+		SCOPED_TEXT char *bare = conf_bare_url(k,
+		    "/account/chat/completions", false);
+		struct served_url url;
+
+		if (bare != NULL &&
 		    provider_read_url(k->api, "POST", bare, &url) &&
-		    url.what == SERVED_SUBMIT && url.model == NULL;
-		mem_free(bare);
+		    url.what == SERVED_SUBMIT && url.model == NULL)
+			return true;
 	}
-	return is_found;
+	return false;
 }
 
 /* What the command needs to know of the kinds' providers. */
@@ -52,7 +56,7 @@ put_kinds(const struct conf *conf, struct evbuffer *out)
 		    "%lld, \"key\" : \"%s\", \"needs_lookups\" : %s}", comma,
 		    k->name, (long long)provider_poll_delay_ms(k->api,
 		    INT64_MAX, 0), provider_secret_name(k->api),
-		    forward_needs_lookups(k->api) ? "true" : "false");
+		    bool_text(forward_needs_lookups(k->api)));
 		comma = ", ";
 	}
 	(void)evbuffer_add_printf(out, "}");
@@ -104,11 +108,11 @@ put_address(const struct conf_kind *k, struct evbuffer *out)
 static void
 send_report(struct call *c, const char *body)
 {
-	const struct conf	*conf = c->gateway->conf;
-	const struct conf_kind	*k = conf->kinds;
-	struct evbuffer		*out = evbuffer_new();
-	const char		*comma = "";
-	struct buf		 sdks;
+	const struct conf *conf = c->gateway->conf;
+	const struct conf_kind *k = conf->kinds;
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+	SCOPED_BUF struct buf sdks = { .max = PARAMETER_MAX };
+	const char *comma = "";
 
 	if (out == NULL)
 		return;
@@ -119,8 +123,8 @@ send_report(struct call *c, const char *body)
 			continue;
 		(void)evbuffer_add_printf(out, "%s{\"prefix\" : \"%s\", "
 		    "\"key\" : \"%s\", \"has_chat\" : %s", comma, k->prefix,
-		    provider_secret_name(k->api), has_chat(c->gateway, k) ?
-		    "true" : "false");
+		    provider_secret_name(k->api),
+		    bool_text(has_chat(c->gateway, k)));
 		put_key(c, k, out);
 		if (conf->mock_port != 0)
 			put_address(k, out);
@@ -130,19 +134,16 @@ send_report(struct call *c, const char *body)
 	(void)evbuffer_add_printf(out, "]");
 	if (conf->mock_port != 0)
 		(void)evbuffer_add_printf(out, ", \"sandbox\" : {\"is_owner\" "
-		    ": %s}", run_is_owned(c->gateway, &c->run, c->client) ?
-		    "true" : "false");
+		    ": %s}",
+		    bool_text(run_is_owned(c->gateway, &c->run, c->client)));
 	if (strstr(body, "\"key_refused\": \"") != NULL ||
 	    strstr(body, "\"lost_kinds\": [") != NULL)
 		put_kinds(conf, out);
-	buf_init(&sdks, PARAMETER_MAX);
 	if (strcmp(c->url, "?sdks") == 0 && conf_put_sdks(conf, &sdks) == 0)
 		(void)evbuffer_add_printf(out, ", \"sdks\" : %s",
 		    buf_text(&sdks));
-	buf_done(&sdks);
 	(void)evbuffer_add_printf(out, "}\n");
 	caller_send_json(&c->caller, 200, out);
-	evbuffer_free(out);
 }
 
 static void
@@ -162,13 +163,6 @@ on_report(void *arg, const PGresult *res)
 		send_report(c, db_text(res, 0, "body"));
 }
 
-static int
-put_pair(struct buf *out, const char *name, const char *value)
-{
-	return buf_printf(out, "%s\"%s\":", buf_left(out) > 1 ? "," : "",
-	    name) != 0 ? PO_ENOMEM : text_put_json(out, value, strlen(value));
-}
-
 /* Begins a JSON object with the query; false if the method does not take it. */
 static bool
 read_query(const char *url, bool is_put, struct buf *out)
@@ -180,23 +174,24 @@ read_query(const char *url, bool is_put, struct buf *out)
 				    "replay", "park", "changed", "whole",
 				    "signatures", "vendors", "clock", "zone",
 				    "directory", "failed", NULL };
-	const char *const	*names = is_put ? changes : reads;
-	char			*copy = mem_strdup(url), *value;
-	bool			 is_valid = copy != NULL &&
-				    buf_putc(out, '{') == 0;
+	const char *const *names = is_put ? changes : reads;
+	SCOPED_TEXT char *copy = mem_strdup(url);
 
-	for (; is_valid && *names != NULL; names++) {
-		if ((value = url_take_parameter(copy, *names)) != NULL)
-			is_valid = put_pair(out, *names, value) == 0;
-		else if (*copy != '\0' && strcmp(copy + 1, *names) == 0) {
-			is_valid = put_pair(out, *names, "") == 0;
+	if (copy == NULL)
+		return false;
+	jout_object(out, NULL);
+	for (; *names != NULL; names++) {
+		SCOPED_TEXT char *value = url_take_parameter(copy, *names);
+
+		if (value != NULL) {
+			jout_string(out, *names, value);
+		} else if (*copy != '\0' && strcmp(copy + 1, *names) == 0) {
+			jout_string(out, *names, "");
 			*copy = '\0';
 		}
-		mem_free(value);
 	}
-	is_valid = is_valid && *copy == '\0' && (!is_put || *url != '\0');
-	mem_free(copy);
-	return is_valid;
+	return buf_status(out) == 0 && *copy == '\0' &&
+	    (!is_put || *url != '\0');
 }
 
 /*
@@ -206,48 +201,48 @@ read_query(const char *url, bool is_put, struct buf *out)
 static int
 put_accounts(const struct call *c, struct buf *addresses, struct buf *query)
 {
-	const struct conf	*conf = c->gateway->conf;
-	const struct conf_kind	*k = conf->kinds;
-	char			*url = mem_strdup(c->url), *vendors;
-	struct buf		 kinds;
-	int			 rc;
+	const struct conf *conf = c->gateway->conf;
+	SCOPED_TEXT char *url = mem_strdup(c->url);
 
 	if (url == NULL)
 		return PO_ENOMEM;
-	vendors = url_take_parameter(url, "vendors");
-	buf_init(&kinds, PARAMETER_MAX);
-	if ((rc = buf_putc(addresses, '{')) == 0)
-		rc = buf_putc(&kinds, '{');
-	for (; rc == 0 && k < conf->kinds + conf->nkinds; k++) {
+
+	SCOPED_TEXT char *vendors = url_take_parameter(url, "vendors");
+
+	jout_object(addresses, NULL);
+	if (vendors != NULL)
+		jout_object(query, "kinds");
+	for (size_t i = 0; i < conf->nkinds; i++) {
+		const struct conf_kind *k = &conf->kinds[i];
+
 		if (k->account == NULL || (vendors != NULL &&
 		    !conf_lists_vendor(vendors, provider_secret_name(k->api))))
 			continue;
-		if ((rc = put_pair(&kinds, k->name, k->account->prefix)) == 0 &&
-		    k->account == k)
-			rc = put_pair(addresses, k->prefix,
+		if (vendors != NULL)
+			jout_string(query, k->name, k->account->prefix);
+		if (k->account == k)
+			jout_string(addresses, k->prefix,
 			    provider_base(k->api));
 	}
-	if (rc == 0 && vendors != NULL)
-		rc = buf_printf(query, ",\"kinds\":%s}", buf_text(&kinds));
-	if (rc == 0 && (rc = buf_putc(query, '}')) == 0)
-		rc = buf_putc(addresses, '}');
-	buf_done(&kinds);
-	mem_free(vendors);
-	mem_free(url);
-	return rc;
+	if (vendors != NULL)
+		jout_end_object(query);
+	jout_end_object(query);
+	jout_end_object(addresses);
+	if (buf_status(query) != 0)
+		return PO_ENOMEM;
+	return buf_status(addresses);
 }
 
 void
 report_admit(struct call *c)
 {
-	const enum evhttp_cmd_type method = evhttp_request_get_command(
-				    c->caller.request);
-	const bool		 is_put = method == EVHTTP_REQ_PUT;
-	struct buf		 query, addresses, labels;
+	const enum evhttp_cmd_type method =
+	    evhttp_request_get_command(c->caller.request);
+	const bool is_put = method == EVHTTP_REQ_PUT;
+	SCOPED_BUF struct buf query = { .max = PARAMETER_MAX };
+	SCOPED_BUF struct buf addresses = { .max = PARAMETER_MAX };
+	SCOPED_BUF struct buf labels = { .max = PARAMETER_MAX };
 
-	buf_init(&query, PARAMETER_MAX);
-	buf_init(&addresses, PARAMETER_MAX);
-	buf_init(&labels, PARAMETER_MAX);
 	c->run.may_wait = strcmp(c->url, "?settled") == 0 &&
 	    mono_diff_ms(mono_now(), c->arrived_at) < (c->run.awaits_failure ?
 	    FAILURE_MS : SETTLE_MS);
@@ -265,13 +260,10 @@ report_admit(struct call *c)
 		    "$4, $5, $6, $7, string_to_array($8, ' '), "
 		    "string_to_array($9, ' '))", 9,
 		    (const char *[]){ c->client, c->run.name, c->run.attempt,
-		    is_put ? "t" : "f", buf_text(&query),
-		    c->run.may_wait ? "f" : "t", buf_text(&addresses),
+		    bool_param(is_put), buf_text(&query),
+		    bool_param(!c->run.may_wait), buf_text(&addresses),
 		    buf_text(&labels), buf_text(&c->gateway->key_digests) },
 		    NULL, on_report);
-	buf_done(&query);
-	buf_done(&addresses);
-	buf_done(&labels);
 }
 
 static void
@@ -287,15 +279,14 @@ on_miss(void *arg, const PGresult *res)
 void
 report_miss(struct call *c)
 {
-	const struct order	*o = &c->order;
-	struct buf		 labels;
+	const struct order *o = &c->order;
+	SCOPED_BUF struct buf labels = { .max = PARAMETER_MAX };
 
-	buf_init(&labels, PARAMETER_MAX);
 	(void)conf_put_labels(c->gateway->conf, &labels);
 	call_send(c, "SELECT * FROM payonce.run_miss($1, $2, $3, $4, $5, $6, "
 	    "string_to_array($7, ' '))", 7,
 	    (const char *[]){ c->client, c->run.name, c->run.attempt,
-	    c->route.kind->name, o->model, buf_left(&o->input) > 0 ?
-	    buf_text(&o->input) : NULL, buf_text(&labels) }, NULL, on_miss);
-	buf_done(&labels);
+	    c->route.kind->name, o->model,
+	    text_filled_or(buf_text(&o->input), NULL), buf_text(&labels) },
+	    NULL, on_miss);
 }

@@ -7,7 +7,10 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 
 enum { IDS_MAX = 64 << 10, BODY_MAX = 64 << 10, ENTRY_MAX = 1 << 20,
@@ -61,7 +64,7 @@ response_begin(struct call *c)
 static const char *
 task_of(const struct call *c)
 {
-	return c->response.source[0] != '\0' ? c->response.source : c->task;
+	return text_filled_or(c->response.source, c->task);
 }
 
 static void
@@ -96,26 +99,22 @@ response_put(struct call *c, const char *data, size_t len)
 void
 response_put_buffer(struct call *c, struct evbuffer *body)
 {
-	struct evbuffer_iovec	 pieces[SCAN_PIECES];
-	const int		 n = c->response.scan.on_id == NULL ? 0 :
-				    evbuffer_peek(body, -1, NULL, pieces,
-				    SCAN_PIECES);
+	struct evbuffer_iovec pieces[SCAN_PIECES];
+
+	if (c->response.scan.on_id == NULL)
+		return;
+
+	const int n = evbuffer_peek(body, -1, NULL, pieces, SCAN_PIECES);
 
 	for (int i = 0; i < n && i < SCAN_PIECES; i++)
 		response_put(c, pieces[i].iov_base, pieces[i].iov_len);
-}
-
-static int
-put_text(struct buf *out, const char *name, const char *text)
-{
-	return count_put_member(out, name, text, strlen(text));
 }
 
 /*
  * SQL reads a verdict from the body, and does not store it.  The content of a
  * file is no statement of the vendor's, even if it has a member "error".
  */
-static bool
+static void
 put_request(const struct call *c, struct buf *out)
 {
 	const struct run_response *r = &c->response;
@@ -125,40 +124,40 @@ put_request(const struct call *c, struct buf *out)
 	const bool		 is_file = r->type[0] != '\0' &&
 				    strcasestr(r->type, "json") == NULL;
 
-	return put_text(out, "request", r->request) == 0 &&
-	    put_text(out, "method", r->method) == 0 &&
-	    count_put_member(out, "path", url, text_clip(url, strcspn(url, "?"),
-	    PATH_SHOWN)) == 0 && buf_printf(out, ",\"status\":%d,\"is_paid\":"
-	    "%d,\"is_pending\":%d,\"is_exact\":%d,\"is_unlisted\":%d",
-	    c->caller.status, c->type == CALL_PAID, r->is_pending, r->is_exact,
-	    c->route.is_unlisted) == 0 &&
-	    (is_file || len == 0 || len > BODY_MAX || strlen(body) != len ||
-	    text_valid_len(body, len) != len ||
-	    put_text(out, "response", body) == 0);
+	jout_string(out, "request", r->request);
+	jout_string(out, "method", r->method);
+	jout_bytes(out, "path", url,
+	    text_clip(url, strcspn(url, "?"), PATH_SHOWN));
+	jout_int(out, "status", c->caller.status);
+	jout_int(out, "is_paid", c->type == CALL_PAID);
+	jout_int(out, "is_pending", r->is_pending);
+	jout_int(out, "is_exact", r->is_exact);
+	jout_int(out, "is_unlisted", c->route.is_unlisted);
+	if (!is_file && len > 0 && len <= BODY_MAX && strlen(body) == len &&
+	    text_valid_len(body, len) == len)
+		jout_string(out, "response", body);
 }
 
 void
 response_note(struct call *c)
 {
-	struct run_response	*r = &c->response;
-	const bool		 has_ended = !caller_is_open(&c->caller);
-	const char		*ids = buf_text(&r->ids) + r->ids_sent;
-	struct buf		 entry;
+	struct run_response *r = &c->response;
+	const bool has_ended = !caller_is_open(&c->caller);
+	const char *ids = buf_text(&r->ids) + r->ids_sent;
+	SCOPED_BUF struct buf entry = { .max = ENTRY_MAX };
 
 	/* A program that fails may delete its objects on the way out. */
 	if (r->method == NULL || c->route.bare == NULL ||
 	    (!has_ended && ids[0] == '\0') ||
 	    (strcmp(r->method, "DELETE") == 0 && c->caller.status < 400))
 		return;
-	buf_init(&entry, ENTRY_MAX);
-	if (count_begin_entry(&entry, &c->run, c->client, "response") &&
-	    put_text(&entry, "task", task_of(c)) == 0 &&
-	    put_text(&entry, "account", c->route.kind->prefix) == 0 &&
-	    put_text(&entry, "ids", c->caller.status < 400 ? ids : "") == 0 &&
-	    (!has_ended || put_request(c, &entry)))
-		(void)buf_printf(&c->gateway->refusals, "%s}",
-		    buf_text(&entry));
-	buf_done(&entry);
+	count_begin_entry(&entry, &c->run, c->client, "response");
+	jout_string(&entry, "task", task_of(c));
+	jout_string(&entry, "account", c->route.kind->prefix);
+	jout_string(&entry, "ids", text_if(c->caller.status < 400, ids));
+	if (has_ended)
+		put_request(c, &entry);
+	count_end_entry(c->gateway, &entry);
 	r->ids_sent = buf_left(&r->ids);
 	if (!has_ended)
 		return;

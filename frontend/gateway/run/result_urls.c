@@ -9,7 +9,9 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "frontend/gateway/response/result_files.h"
 
 enum { RETRY_MS = 20, PATIENCE_MS = 5000 };
@@ -26,14 +28,13 @@ void
 result_urls_look_up(struct call *c, const char *sql, const char *urls,
     const char *fifth, void (*handler)(void *, const PGresult *))
 {
-	struct buf	 answered;
+	SCOPED_BUF struct buf answered = {};
 
 	(void)call_list(c->gateway, is_answered, &answered);
 	call_send(c, sql, fifth != NULL ? 5 : 4, (const char *[]){ c->client,
 	    c->run.name, urls,
 	    mono_diff_ms(mono_now(), c->arrived_at) < PATIENCE_MS ?
 	    buf_text(&answered) : NULL, fifth }, NULL, handler);
-	buf_done(&answered);
 }
 
 bool
@@ -53,10 +54,14 @@ result_urls_is_known(struct call *c, const PGresult *res)
 static void
 on_found(void *arg, const PGresult *res)
 {
-	struct call	*c = arg;
-	struct evbuffer	*out;
+	struct call *c = arg;
 
-	if (!result_urls_is_known(c, res) || (out = evbuffer_new()) == NULL)
+	if (!result_urls_is_known(c, res))
+		return;
+
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
+
+	if (out == NULL)
 		return;
 	if (db_text(res, 0, "type") == NULL ||
 	    !put_whole(out, db_text(res, 0, "path"), c->gateway->files))
@@ -64,7 +69,6 @@ on_found(void *arg, const PGresult *res)
 		    "file was removed after the program had started.");
 	else
 		caller_send_body(&c->caller, db_text(res, 0, "type"), out);
-	evbuffer_free(out);
 }
 
 /* The last segment of the path is the digest of the file's URL. */
@@ -86,33 +90,43 @@ void
 result_urls_inline(struct call *c, struct jtext url, const PGresult *res,
     int row)
 {
-	const char		*name = db_text(res, row, "kind");
-	const struct conf_kind	*kind = name != NULL ?
-				    conf_find_kind(c->gateway->conf, name) :
-				    NULL;
-	struct buf		*old = &c->order.envelope, new;
-	const char		*start = buf_text(old), *at;
-	struct evbuffer		*file;
-	char			*quoted;
+	const char *name = db_text(res, row, "kind");
+
+	if (name == NULL)
+		return;
+
+	const struct conf_kind *kind = conf_find_kind(c->gateway->conf, name);
 
 	if (kind == NULL || kind->api == NULL ||
-	    !answer_is_old(res, row, kind->api) ||
-	    (at = strstr(start, "\n\n")) == NULL || (at = memmem(at, strlen(at),
-	    url.at, url.len)) == NULL || (file = evbuffer_new()) == NULL)
+	    !answer_is_old(res, row, kind->api))
 		return;
-	buf_init(&new, GATEWAY_INPUT_MAX);
-	quoted = mem_strndup(url.at, url.len);
-	if (quoted != NULL && put_json(file, quoted, c->gateway->files, res,
-	    row, kind->api, false) &&
-	    buf_put(&new, start, (size_t)(at - start)) == 0 &&
-	    evbuffer_pullup(file, -1) != NULL && buf_put(&new,
-	    evbuffer_pullup(file, -1), evbuffer_get_length(file)) == 0 &&
-	    buf_put(&new, at + url.len, buf_left(old) - (size_t)(at - start) -
-	    url.len) == 0) {
-		buf_done(old);
-		*old = new;
-	} else
+
+	struct buf *old = &c->order.envelope;
+	const char *start = buf_text(old), *body = strstr(start, "\n\n");
+
+	if (body == NULL)
+		return;
+
+	const char *at = memmem(body, strlen(body), url.at, url.len);
+	SCOPED_EVBUFFER struct evbuffer *file = evbuffer_new();
+	SCOPED_TEXT char *quoted = mem_strndup(url.at, url.len);
+
+	if (at == NULL || file == NULL || quoted == NULL)
+		return;
+	if (!put_json(file, quoted, c->gateway->files, res, row, kind->api,
+	    false) || evbuffer_pullup(file, -1) == NULL)
+		return;
+
+	const size_t before = (size_t)(at - start);
+	struct buf new = { .max = GATEWAY_INPUT_MAX };
+
+	buf_put(&new, start, before);
+	buf_put(&new, evbuffer_pullup(file, -1), evbuffer_get_length(file));
+	buf_put(&new, at + url.len, buf_left(old) - before - url.len);
+	if (buf_status(&new) != 0) {
 		buf_done(&new);
-	mem_free(quoted);
-	evbuffer_free(file);
+		return;
+	}
+	buf_done(old);
+	*old = new;
 }

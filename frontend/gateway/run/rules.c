@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "frontend/gateway/call.h"
@@ -100,12 +101,11 @@ pass_on(struct call *c)
 static int
 insert_price(struct buf *envelope, const char *price)
 {
-	struct buf	 priced;
+	struct buf priced = { .max = FORWARD_MAX };
 
-	buf_init(&priced, FORWARD_MAX);
-	if (buf_printf(&priced, "%c%s", FORWARD_UNLISTED, price) != 0 ||
-	    buf_put(&priced, buf_text(envelope) + 1, buf_left(envelope) - 1) !=
-	    0) {
+	buf_printf(&priced, "%c%s", FORWARD_UNLISTED, price);
+	buf_put(&priced, buf_text(envelope) + 1, buf_left(envelope) - 1);
+	if (buf_status(&priced) != 0) {
 		buf_done(&priced);
 		return PO_ENOMEM;
 	}
@@ -197,14 +197,19 @@ on_rules(void *arg, const PGresult *res)
 void
 rules_admit(struct call *c)
 {
-	const char	*below = provider_path(c->route.provider,
-			    c->route.bare);
-	const bool	 needs_price = c->type == CALL_PAID &&
-			    !(c->route.is_unlisted && is_costless(c));
-	char		 part[GOOGLE_UPLOAD_PART];
+	const char *below = provider_path(c->route.provider, c->route.bare);
+	const char *part = NULL, *method = NULL, *vendor = NULL;
+	char part_json[GOOGLE_UPLOAD_PART];
 
 	if (c->route.is_unlisted)
 		poll_cache_note_delete(c);
+	if (google_upload_put_part(c, part_json))
+		part = part_json;
+	if (c->route.url.what == SERVED_FREE || legacy_paths_is_poll(c))
+		method = gateway_method(c->caller.request);
+	/* Only a call that needs a price names its vendor. */
+	if (c->type == CALL_PAID && !(c->route.is_unlisted && is_costless(c)))
+		vendor = name_vendor(c);
 	call_send(c, "SELECT * FROM payonce.run_route($1, $2, $3, ARRAY["
 	    "split_part($4, '?', 1), split_part($5, '?', 1), "
 	    "split_part($6, '?', 1)], $7, $8, $9, $11, $14) LEFT JOIN "
@@ -213,12 +218,9 @@ rules_admit(struct call *c)
 	    "payonce.run_source($1, $2, $3, $10, $4, $11, $13) ON true", 14,
 	    (const char *[]){ c->client, c->run.name, c->run.attempt,
 	    c->route.bare, below, c->run.former,
-	    c->route.is_unlisted || c->run.former != NULL ? "t" : "f",
-	    google_upload_put_part(c, part) ? part : NULL,
-	    c->type == CALL_PAID ? "f" : "t",
-	    c->route.url.what == SERVED_FREE || legacy_paths_is_poll(c) ?
-	    gateway_method(c->caller.request) : NULL,
+	    bool_param(c->route.is_unlisted || c->run.former != NULL), part,
+	    bool_param(c->type != CALL_PAID), method,
 	    c->route.is_prefixed ? c->route.kind->prefix : NULL,
-	    buf_text(&c->gateway->key_digests), c->response.request,
-	    needs_price ? name_vendor(c) : NULL }, NULL, on_rules);
+	    buf_text(&c->gateway->key_digests), c->response.request, vendor },
+	    NULL, on_rules);
 }

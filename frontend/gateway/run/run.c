@@ -4,9 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/codec.h"
+#include "common/jout.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/db_pipeline.h"
 #include "provider/unlisted_api.h"
@@ -28,19 +31,19 @@ is_account(const struct conf *conf, const char *url)
 static bool
 take_segment(const char **at, char ret[RUN_NAME_MAX + 1])
 {
-	const size_t	 len = **at == '/' ? strcspn(*at + 1, "/?") : 0;
-	size_t		 size = 0;
-	char		*text = len > 0 ? codec_decode_percent(*at + 1, len,
-			    &size) : NULL;
-	const bool	 is_valid = text != NULL && strlen(text) == size &&
-			    text_is_run_name(text);
+	if (**at != '/')
+		return false;
 
-	if (is_valid) {
-		memcpy(ret, text, size + 1);
-		*at += 1 + len;
-	}
-	mem_free(text);
-	return is_valid;
+	const size_t len = strcspn(*at + 1, "/?");
+	size_t size = 0;
+	SCOPED_TEXT char *text = codec_decode_percent(*at + 1, len, &size);
+
+	if (len == 0 || text == NULL || strlen(text) != size ||
+	    !text_is_run_name(text))
+		return false;
+	memcpy(ret, text, size + 1);
+	*at += 1 + len;
+	return true;
 }
 
 const char *
@@ -54,8 +57,10 @@ run_parse(const struct gateway *g, const char *uri, struct run_call *ret)
 		return uri;
 	at = uri + strlen(RUN_PREFIX) - 1;
 	/* With the attempt left out, all reruns would be the same attempt. */
-	return take_segment(&at, ret->name) && !is_account(g->conf, at) &&
-	    take_segment(&at, ret->attempt) ? at : NULL;
+	if (!take_segment(&at, ret->name) || is_account(g->conf, at) ||
+	    !take_segment(&at, ret->attempt))
+		return NULL;
+	return at;
 }
 
 bool
@@ -149,20 +154,20 @@ on_taken(void *arg, const PGresult *res)
 static void
 take(struct call *c)
 {
-	struct gateway	*g = c->gateway;
-	struct run_call	*r = &c->run;
-	char		 waited[ID_TEXT];
-	const char	*params[] = { g->number, g->host, c->client, r->name,
-			    r->attempt, r->print, c->route.kind->prefix,
-			    c->route.kind->name, c->type == CALL_PAID ?
-			    c->order.key : NULL, waited, r->token, r->identity,
-			    provider_base(c->route.kind->account->api),
-			    c->type == CALL_PAID ? buf_text(&c->order.words) :
-			    "", r->aliases, c->route.is_unlisted ?
-			    c->order.model : NULL, c->route.is_unlisted &&
-			    unlisted_api_is_batch(c->route.bare) ? "t" : "f",
-			    r->unsigned_identity, r->timeless_identity,
-			    buf_text(&r->times) };
+	struct gateway *g = c->gateway;
+	struct run_call *r = &c->run;
+	const struct route *route = &c->route;
+	const bool is_paid = c->type == CALL_PAID;
+	char waited[ID_TEXT];
+	const char *params[] = { g->number, g->host, c->client, r->name,
+	    r->attempt, r->print, route->kind->prefix, route->kind->name,
+	    is_paid ? c->order.key : NULL, waited, r->token, r->identity,
+	    provider_base(route->kind->account->api),
+	    text_if(is_paid, buf_text(&c->order.words)), r->aliases,
+	    route->is_unlisted ? c->order.model : NULL,
+	    bool_param(route->is_unlisted &&
+	    unlisted_api_is_batch(route->bare)),
+	    r->unsigned_identity, r->timeless_identity, buf_text(&r->times) };
 
 	/* Its client may have given up, and its retry may have overtaken it. */
 	caller_probe(&c->caller);
@@ -226,22 +231,29 @@ state_of(const struct call *c)
 	return strcmp(c->run.holder, c->gateway->number) != 0 ? "open" : NULL;
 }
 
-static int
+static void
 put_slot(const struct call *c, const char *state, struct buf *list)
 {
-	int	 rc = buf_printf(list, "%c{\"token\":\"%s\",\"state\":\"%s\"",
-		    buf_left(list) > 0 ? ',' : '[', c->run.token, state);
+	if (buf_left(list) == 0)
+		jout_array(list, NULL);
+	jout_object(list, NULL);
+	jout_string(list, "token", c->run.token);
+	jout_string(list, "state", state);
+	if (c->id[0] != '\0' && mono_is_set(c->caller.written_at)) {
+		const int64_t ns = c->gateway->now.ns - c->caller.written_at.ns;
+		char age_ms[32];
 
-	if (rc == 0 && c->id[0] != '\0' && mono_is_set(c->caller.written_at))
-		rc = buf_printf(list, ",\"task\":%s,\"age_ms\":%.3f", c->task,
-		    (double)(c->gateway->now.ns - c->caller.written_at.ns) /
-		    1e6);
-	if (rc == 0 && c->id[0] != '\0' && !paid_call_awaits_result(c) &&
+		(void)snprintf(age_ms, sizeof(age_ms), "%.3f",
+		    (double)ns / 1e6);
+		jout_raw(list, "task", c->task);
+		jout_raw(list, "age_ms", age_ms);
+	}
+	if (c->id[0] != '\0' && !paid_call_awaits_result(c) &&
 	    c->response.waited != WAITED_REPLACED)
-		rc = buf_puts(list, ",\"is_job\":true");
-	if (rc == 0 && c->response.waited == WAITED_PARTIAL)
-		rc = buf_puts(list, ",\"is_partial\":true");
-	return rc == 0 ? buf_putc(list, '}') : rc;
+		jout_bool(list, "is_job", true);
+	if (c->response.waited == WAITED_PARTIAL)
+		jout_bool(list, "is_partial", true);
+	jout_end_object(list);
 }
 
 static void
@@ -263,15 +275,15 @@ on_closed(void *arg, const PGresult *res)
 void
 run_closes(struct gateway *g)
 {
-	struct buf	 list;
-	struct call	*c;
-	const char	*state;
+	SCOPED_BUF struct buf list = { .max = LIST_MAX };
+	struct call *c;
+	const char *state;
 
-	buf_init(&list, LIST_MAX);
 	TAILQ_FOREACH(c, &g->calls, entry) {
 		if (c->run.slot != SLOT_OPEN || (state = state_of(c)) == NULL)
 			continue;
-		if (put_slot(c, state, &list) != 0)
+		put_slot(c, state, &list);
+		if (buf_status(&list) != 0)
 			fatalx("out of memory for the list of calls");
 		c->run.slot = strcmp(state, "open") == 0 ? SLOT_RENEWING :
 		    SLOT_CLOSING;
@@ -280,7 +292,6 @@ run_closes(struct gateway *g)
 		pipeline_add(g->pipeline, "SELECT payonce.run_settle($1, "
 		    "($2 || ']')::json)", 2, (const char *[]){ g->number,
 		    buf_text(&list) }, NULL, on_closed, g);
-	buf_done(&list);
 }
 
 /* A call is freed only by a later transaction, since its caller was waiting. */
@@ -312,5 +323,5 @@ run_rebuy(struct call *c)
 		pipeline_add(c->gateway->pipeline,
 		    "SELECT payonce.run_rebuy($1, $2, "
 		    "$3) AS action", 3, (const char *[]){ c->run.token, c->task,
-		    is_retry ? "t" : "f" }, NULL, on_rebuy, c);
+		    bool_param(is_retry) }, NULL, on_rebuy, c);
 }

@@ -79,11 +79,11 @@ void	run_rebuy(struct call *);
 
 /* count.c */
 
-/* Begins an object for payonce.run_refused(); false without memory. */
-bool	count_begin_entry(struct buf *, const struct run_call *,
+/* Begins an object for payonce.run_refused(). */
+void	count_begin_entry(struct buf *, const struct run_call *,
 	    const char *client, const char *code);
-int	count_put_member(struct buf *, const char *name, const char *text,
-	    size_t len);
+/* Ends and queues it.  A full list, or no memory, loses only the count. */
+void	count_end_entry(struct gateway *, struct buf *);
 /* Counts a request for the report, if it is in a run.  client may be "". */
 void	count_request(struct gateway *, const struct run_call *,
 	    const char *client, const char *code, const char *path);

@@ -7,8 +7,11 @@
  */
 #include <string.h>
 
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "provider/forward.h"
 
 enum { RESPONSE_MAX = 64 << 10 };
@@ -35,16 +38,20 @@ storage_route(struct call *c)
 static char *
 read_response(const struct call *c, const struct recording_info *info)
 {
-	const size_t	 len = (size_t)(info->size - info->body_at);
-	char		*body = len > RESPONSE_MAX ? NULL :
-			    call_read_recording(c, info->body_at, (int64_t)len);
+	const size_t len = (size_t)(info->size - info->body_at);
 
-	if (body != NULL && text_valid_len(body, len) == len &&
-	    (strstr(body, "\"file_url\"") != NULL ||
-	    strstr(body, "\"access_url\"") != NULL))
-		return body;
-	mem_free(body);
-	return NULL;
+	if (len > RESPONSE_MAX)
+		return NULL;
+
+	SCOPED_TEXT char *body = call_read_recording(c, info->body_at,
+	    (int64_t)len);
+
+	if (body == NULL || text_valid_len(body, len) != len)
+		return NULL;
+	if (strstr(body, "\"file_url\"") == NULL &&
+	    strstr(body, "\"access_url\"") == NULL)
+		return NULL;
+	return scope_take(&body);
 }
 
 static void
@@ -80,27 +87,37 @@ storage_holds(struct call *c)
 bool
 storage_pretend(struct call *c)
 {
-	const char	*origin = c->preloaded.origin;
-	char		*response;
+	const char *origin = c->preloaded.origin;
 
 	if (!c->preloaded.is_upload || (strstr(c->url, "/upload") == NULL &&
 	    strstr(c->url, "/storage/auth/") == NULL))
 		return false;
-	response = mem_printf("{\"%s\":\"%s/upload/x%s\",\"upload_url\":"
-	    "\"%s/upload/x%s\",\"base_url\":\"%s\",\"uploadId\":\"none\","
-	    "\"token\":\"none\",\"token_type\":\"Bearer\",\"expires_at\":"
-	    "\"2999-01-01T00:00:00+00:00\"}", strstr(c->url, "/initiate") !=
-	    NULL ? "file_url" : "access_url", origin, c->token, origin,
-	    c->token, origin);
-	if (response != NULL)
-		begin_record(c, response);
-	return response != NULL;
+
+	SCOPED_TEXT char *url = mem_printf("%s/upload/x%s", origin, c->token);
+	SCOPED_BUF struct buf json = { .max = RESPONSE_MAX };
+
+	jout_object(&json, NULL);
+	if (strstr(c->url, "/initiate") != NULL)
+		jout_string(&json, "file_url", url);
+	else
+		jout_string(&json, "access_url", url);
+	jout_string(&json, "upload_url", url);
+	jout_string(&json, "base_url", origin);
+	jout_string(&json, "uploadId", "none");
+	jout_string(&json, "token", "none");
+	jout_string(&json, "token_type", "Bearer");
+	jout_string(&json, "expires_at", "2999-01-01T00:00:00+00:00");
+	jout_end_object(&json);
+	if (url == NULL || buf_status(&json) != 0)
+		return false;
+	begin_record(c, buf_steal(&json, NULL));
+	return true;
 }
 
 static void
 send_pretended(struct call *c)
 {
-	struct evbuffer	*out = evbuffer_new();
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
 
 	answer_add_header(c->caller.request, "ETag", "none");
 	if (out == NULL ||
@@ -108,8 +125,6 @@ send_pretended(struct call *c)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
 	else
 		caller_send_json(&c->caller, 200, out);
-	if (out != NULL)
-		evbuffer_free(out);
 }
 
 static void

@@ -4,9 +4,12 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 #include "provider/unlisted_api.h"
 
 enum { TOKENS_MAX = 16 << 20, RESPONSE_MAX = 4 << 20 };
@@ -42,18 +45,16 @@ ticket_begin(struct call *c)
 static void
 add_headers(struct call *c, const char *lines, const char *urls)
 {
-	char	*copy = mem_strdup(lines), *rest = copy;
+	SCOPED_TEXT char *copy = mem_strdup(lines);
 
-	while (rest != NULL) {
-		char		*value = strsep(&rest, "\n");
-		const char	*name = strsep(&value, " ");
-		char		*link = ticket_link_make(c, urls, value);
+	for (char *rest = copy; rest != NULL;) {
+		char *value = strsep(&rest, "\n");
+		const char *name = strsep(&value, " ");
+		SCOPED_TEXT char *link = ticket_link_make(c, urls, value);
 
 		answer_add_header(c->caller.request, name,
-		    link != NULL ? link : value);
-		mem_free(link);
+		    text_or(link, value));
 	}
-	mem_free(copy);
 }
 
 /* Copies a body, with a link in place of each JSON string that is in urls. */
@@ -61,41 +62,36 @@ static int
 put_body(const struct call *c, const char *body, const char *urls,
     struct buf *out)
 {
-	struct buf	 clean;
-	struct jtext	 string;
-	const char	*at, *done;
-	int		 rc = 0;
+	SCOPED_BUF struct buf clean = { .max = RESPONSE_MAX };
 
-	buf_init(&clean, RESPONSE_MAX);
-	if (jtext_clean(body, strlen(body), &clean) != 0) {
-		buf_done(&clean);
+	if (jtext_clean(body, strlen(body), &clean) != 0)
 		return buf_puts(out, body);
-	}
-	at = done = buf_text(&clean);
-	while (rc == 0 && jtext_next_string(&at, &string)) {
-		char	*text = NULL, *link = NULL;
 
-		if (jtext_dup_text(string, &text) == 0)
-			link = ticket_link_make(c, urls, text);
-		if (link != NULL) {
-			rc = buf_put(out, done, (size_t)(string.at - done));
-			if (rc == 0)
-				rc = text_put_json(out, link, strlen(link));
-			done = at;
-		}
-		mem_free(link);
-		mem_free(text);
+	const char *done = buf_text(&clean);
+	struct jtext string;
+
+	for (const char *at = done; jtext_next_string(&at, &string);) {
+		SCOPED_TEXT char *text = NULL;
+
+		if (jtext_dup_text(string, &text) != 0)
+			continue;
+
+		SCOPED_TEXT char *link = ticket_link_make(c, urls, text);
+
+		if (link == NULL)
+			continue;
+		buf_put(out, done, (size_t)(string.at - done));
+		text_put_json(out, link, strlen(link));
+		done = at;
 	}
-	if (rc == 0)
-		rc = buf_puts(out, done);
-	buf_done(&clean);
-	return rc;
+	buf_puts(out, done);
+	return buf_status(out);
 }
 
 void
 ticket_pretend(struct call *c, const PGresult *res, const char *body)
 {
-	struct evbuffer	*out = evbuffer_new();
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
 
 	if (out == NULL ||
 	    (body != NULL && evbuffer_add(out, body, strlen(body)) != 0))
@@ -103,26 +99,22 @@ ticket_pretend(struct call *c, const PGresult *res, const char *body)
 	else
 		caller_send_json(&c->caller, (int)db_i64(res, 0, "status", 200),
 		    out);
-	if (out != NULL)
-		evbuffer_free(out);
 }
 
 static void
 send_ticket(struct call *c, const PGresult *res)
 {
-	const char	*urls = db_text(res, 0, "urls");
-	const char	*headers = db_text(res, 0, "headers");
-	const char	*body = db_text(res, 0, "response");
-	struct buf	 linked;
+	const char *urls = db_text(res, 0, "urls");
+	const char *headers = db_text(res, 0, "headers");
+	const char *body = db_text(res, 0, "response");
+	SCOPED_BUF struct buf linked = { .max = RESPONSE_MAX };
 
-	buf_init(&linked, RESPONSE_MAX);
 	if (headers != NULL)
 		add_headers(c, headers, urls);
 	if (body == NULL || put_body(c, body, urls, &linked) == 0)
 		ticket_pretend(c, res, buf_text(&linked));
 	else
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
-	buf_done(&linked);
 }
 
 static void
@@ -164,11 +156,10 @@ list_waiting(const struct gateway *g, struct buf *out)
 void
 ticket_admit(struct call *c)
 {
-	const struct ticket	*t = &c->ticket;
-	const struct conf_kind	*k = c->route.kind;
-	struct buf		 waiting;
+	const struct ticket *t = &c->ticket;
+	const struct conf_kind *k = c->route.kind;
+	SCOPED_BUF struct buf waiting = { .max = TOKENS_MAX };
 
-	buf_init(&waiting, TOKENS_MAX);
 	list_waiting(c->gateway, &waiting);
 	call_send(c, "SELECT * FROM payonce.run_note_ticket($1, $2, $3, $4, "
 	    "$5, $6, $7, string_to_array($8, ' '), $9, nullif($10, '')::int, "
@@ -176,5 +167,4 @@ ticket_admit(struct call *c)
 	    c->run.attempt, k->prefix, provider_base(k->account->api),
 	    c->response.request, c->token, buf_text(&waiting), t->rules,
 	    t->status, t->head, t->body }, NULL, on_noted);
-	buf_done(&waiting);
 }

@@ -15,8 +15,10 @@
 #include <event2/keyvalq_struct.h>
 #include <openssl/crypto.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 
 #define LINK_PREFIX	"/payonce-upload/"
@@ -66,30 +68,26 @@ has_line(const char *lines, const char *text)
 char *
 ticket_link_make(const struct call *c, const char *urls, const char *text)
 {
-	char		 proof[SHA256_TEXT], *link = NULL;
-	const char	*host;
-	struct buf	 out;
-	bool		 is_keyed;
-	int		 rc;
-
 	if (text == NULL || !has_line(urls, text))
 		return NULL;
-	host = strstr(text, "://");
+
+	const char *host = strstr(text, "://");
+	SCOPED_BUF struct buf link = { .max = LINK_MAX };
+	char proof[SHA256_TEXT];
+	bool is_keyed;
+
 	if (host == NULL ||
 	    provider_check_download(c->route.provider, text, &is_keyed) != 0)
 		return NULL;
-	buf_init(&out, LINK_MAX);
-	rc = make_proof(c->gateway, &c->run, proof);
-	if (rc == 0)
-		rc = google_upload_put_origin(c, &out);
-	if (rc == 0)
-		rc = buf_printf(&out, LINK_PREFIX "%.*s/%s/%.*s/%s", PROOF_LEN,
-		    proof, c->route.kind->prefix, (int)(host - text), text,
-		    host + strlen("://"));
-	if (rc == 0)
-		link = buf_steal(&out, NULL);
-	buf_done(&out);
-	return link;
+	if (make_proof(c->gateway, &c->run, proof) != 0)
+		return NULL;
+	google_upload_put_origin(c, &link);
+	buf_printf(&link, LINK_PREFIX "%.*s/%s/%.*s/%s", PROOF_LEN, proof,
+	    c->route.kind->prefix, (int)(host - text), text,
+	    host + strlen("://"));
+	if (buf_status(&link) != 0)
+		return NULL;
+	return buf_steal(&link, NULL);
 }
 
 bool
@@ -159,7 +157,7 @@ read_link(struct call *c, const char *link)
 	if (!preload_is_origin(origin))
 		return PO_EINVAL;
 	url = mem_printf("/%.*s%s%s", (int)account.len, account.at,
-	    *link == '/' ? "" : "/", link);
+	    text_if(*link != '/', "/"), link);
 	if (url == NULL)
 		return PO_ENOMEM;
 	mem_free(c->url);

@@ -163,7 +163,9 @@ measure_file_uri(const char *s, size_t uri_len)
 static int
 offer(const char *s, size_t len, ticket_name_fn *visit, void *arg)
 {
-	return len > 0 && len <= SPELLED_MAX ? visit(arg, s, len) : 0;
+	if (len == 0 || len > SPELLED_MAX)
+		return 0;
+	return visit(arg, s, len);
 }
 
 static int
@@ -207,12 +209,12 @@ ticket_name_each(struct jtext string, ticket_name_fn *visit, void *arg)
 int
 ticket_name_put(struct buf *out, const char *name, size_t len)
 {
-	int	 rc = buf_putc(out, '"');
-
-	for (size_t i = 0; rc == 0 && i < len; i++)
+	buf_putc(out, '"');
+	for (size_t i = 0; i < len; i++)
 		if (name[i] != '\\' || name[i + 1] != '\\')
-			rc = buf_putc(out, name[i]);
-	return rc == 0 ? buf_putc(out, '"') : rc;
+			buf_putc(out, name[i]);
+	buf_putc(out, '"');
+	return buf_status(out);
 }
 
 int

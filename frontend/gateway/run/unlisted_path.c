@@ -95,16 +95,19 @@ unlisted_path_route(struct call *c)
 	    !forward_is_free_host(k->api, c->preloaded.origin)))
 		return false;
 	/* The preload sends the whole path that the program has named. */
-	bare = c->preloaded.origin[0] == '\0' ?
-	    unlisted_path_bare_url(k, c->url) :
-	    mem_strdup(strchrnul(c->url + 1, '/'));
+	if (c->preloaded.origin[0] == '\0')
+		bare = unlisted_path_bare_url(k, c->url);
+	else
+		bare = mem_strdup(strchrnul(c->url + 1, '/'));
 	if (bare == NULL)
 		return false;
 	route_done(&c->route);
 	c->route = (struct route){ .kind = k, .provider = k->api, .bare = bare,
 	    .is_prefixed = true, .is_unlisted = true };
-	c->route.url.what = unlisted_api_classify(k->api,
-	    gateway_method(c->caller.request), bare) == UNLISTED_LIVE ||
-	    asks_for_token(c) ? SERVED_FREE : SERVED_SUBMIT;
+	if (unlisted_api_classify(k->api, gateway_method(c->caller.request),
+	    bare) == UNLISTED_LIVE || asks_for_token(c))
+		c->route.url.what = SERVED_FREE;
+	else
+		c->route.url.what = SERVED_SUBMIT;
 	return true;
 }

@@ -8,8 +8,10 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/db_pipeline.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 
 enum { RESPONSE_MAX = 64 << 10 };
 
@@ -20,10 +22,13 @@ upload_begin(struct call *c)
 
 	if (c->run.name[0] == '\0' || c->order.object != NULL ||
 	    c->route.is_unlisted ||
-	    evhttp_request_get_command(request) != EVHTTP_REQ_POST ||
-	    (c->order.digest[0] != '\0' ? !google_upload_identify(c) :
-	    !form_is_type(header_find(request, "Content-Type")) ||
-	    identity_compute(c) != 0))
+	    evhttp_request_get_command(request) != EVHTTP_REQ_POST)
+		return false;
+	if (c->order.digest[0] != '\0') {
+		if (!google_upload_identify(c))
+			return false;
+	} else if (!form_is_type(header_find(request, "Content-Type")) ||
+	    identity_compute(c) != 0)
 		return false;
 	c->run.step = RUN_TAKE;
 	return true;
@@ -33,19 +38,22 @@ upload_begin(struct call *c)
 static char *
 read_response(const struct call *c, struct recording_info *info)
 {
-	size_t	 len;
-	char	*body;
-
 	if (!recording_read(c->replay.fd, info) || info->status >= 300 ||
-	    info->state != RECORDING_COMPLETE || info->object[0] == '\0' ||
-	    (len = (size_t)(info->size - info->body_at)) > RESPONSE_MAX ||
-	    (body = call_read_recording(c, info->body_at,
-	    (int64_t)len)) == NULL)
+	    info->state != RECORDING_COMPLETE || info->object[0] == '\0')
 		return NULL;
-	if (strlen(body) == len && text_valid_len(body, len) == len)
-		return body;
-	mem_free(body);
-	return NULL;
+
+	const size_t len = (size_t)(info->size - info->body_at);
+
+	if (len > RESPONSE_MAX)
+		return NULL;
+
+	SCOPED_TEXT char *body = call_read_recording(c, info->body_at,
+	    (int64_t)len);
+
+	if (body == NULL || strlen(body) != len ||
+	    text_valid_len(body, len) != len)
+		return NULL;
+	return scope_take(&body);
 }
 
 bool
@@ -69,8 +77,8 @@ upload_holds(struct call *c)
 void
 upload_send(struct call *c, const PGresult *res, bool is_replay)
 {
-	const char	*body = db_text(res, 0, "response");
-	struct evbuffer	*out = evbuffer_new();
+	const char *body = db_text(res, 0, "response");
+	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
 
 	if (out == NULL || evbuffer_add(out, body, strlen(body)) != 0)
 		caller_fail(&c->caller, 503, "overloaded", "Retry.");
@@ -87,8 +95,6 @@ upload_send(struct call *c, const PGresult *res, bool is_replay)
 		caller_write(&c->caller, out);
 		caller_finish(&c->caller, true);
 	}
-	if (out != NULL)
-		evbuffer_free(out);
 }
 
 static void
@@ -104,10 +110,10 @@ on_saved(void *arg, const PGresult *res)
 void
 upload_save(struct call *c)
 {
-	struct recording_info	 info;
-	char			 status[ID_TEXT];
-	char			*body = read_response(c, &info);
-	const char		*slash;
+	struct recording_info info;
+	SCOPED_TEXT char *body = read_response(c, &info);
+	char status[ID_TEXT];
+	const char *slash;
 
 	if (body == NULL)
 		return;
@@ -117,7 +123,6 @@ upload_save(struct call *c)
 	    "$1, $2, $3, $4, $5, $6)", 6, (const char *[]){ c->run.upload,
 	    c->client, c->route.kind->name, slash != NULL ? slash + 1 :
 	    info.object, status, body }, NULL, on_saved);
-	mem_free(body);
 }
 
 void
