@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/mem.h"
 
@@ -16,6 +17,13 @@ message_add(struct buf *m, const char *name, const char *value)
 {
 	return value == NULL || (buf_printf(m, "%s=%s", name, value) == 0 &&
 	    buf_putc(m, '\0') == 0);
+}
+
+void
+message_add_flag(struct buf *m, const char *name, bool is_set)
+{
+	if (is_set)
+		message_add(m, name, "");
 }
 
 char *
@@ -51,29 +59,32 @@ message_send(int fd, const struct buf *m)
 static bool
 receive_all(int fd, void *to, size_t len)
 {
-	ssize_t	 n = 0;
+	for (size_t at = 0; at < len;) {
+		const ssize_t n = TEMP_FAILURE_RETRY(recv(fd, (char *)to + at,
+		    len - at, 0));
 
-	for (size_t at = 0; at < len; at += n > 0 ? (size_t)n : 0)
-		if ((n = recv(fd, (char *)to + at, len - at, 0)) == 0 ||
-		    (n == -1 && errno != EINTR))
+		if (n <= 0)
 			return false;
+		at += (size_t)n;
+	}
 	return true;
 }
 
 bool
 message_receive(int fd, struct buf *ret)
 {
-	uint32_t	 len = 0;
-	char		*data;
-	bool		 is_whole;
+	uint32_t len = 0;
 
-	message_done(ret);
+	buf_done(ret);
 	buf_init(ret, MESSAGE_MAX);
-	if (!receive_all(fd, &len, sizeof(len)) ||
-	    len == 0 || len > MESSAGE_MAX || (data = mem_alloc(len)) == NULL)
+	if (!receive_all(fd, &len, sizeof(len)) || len == 0 ||
+	    len > MESSAGE_MAX)
 		return false;
-	is_whole = receive_all(fd, data, len) &&
+
+	char *data = mem_alloc(len);
+	const bool is_whole = receive_all(fd, data, len) &&
 	    data[len - 1] == '\0' && buf_put(ret, data, len) == 0;
+
 	mem_free_secret(data, len);
 	return is_whole;
 }
@@ -85,12 +96,4 @@ message_set_timeout(int fd, int seconds)
 
 	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
 	(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
-}
-
-void
-message_done(struct buf *m)
-{
-	if (m->data != NULL)
-		explicit_bzero(m->data, m->cap);
-	buf_done(m);
 }

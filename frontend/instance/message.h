@@ -2,7 +2,8 @@
  * message.h - what a command and the keeper say to each other.
  *
  * A message is a list of "name=value" strings, each ended by a NUL.  On the
- * socket its length comes first.  A command sends
+ * socket its length comes first.  buf_done() erases the keys in it.  A command
+ * sends
  *
  *   version, role     always; a request without a role leaves
  *   machine           see lock_owner_machine()
@@ -50,8 +51,10 @@
 #define VENDORS_NONE	"the environment has no vendor's key that can be " \
 			"served; set OPENAI_API_KEY, ANTHROPIC_API_KEY, ..."
 
-/* Adds nothing if value is NULL.  False without memory. */
+/* Adds nothing if value is NULL.  False if the message is too long. */
 bool	 message_add(struct buf *, const char *name, const char *value);
+/* Adds the name with an empty value, if the flag is set. */
+void	 message_add_flag(struct buf *, const char *name, bool is_set);
 /* The first value of that name after the value `after`, or from the start. */
 char	*message_next(const struct buf *, const char *name, const char *after);
 const char	*message_get(const struct buf *, const char *name);
@@ -59,7 +62,5 @@ const char	*message_get(const struct buf *, const char *name);
 bool	 message_send(int fd, const struct buf *);
 bool	 message_receive(int fd, struct buf *ret);
 void	 message_set_timeout(int fd, int seconds);
-/* buf_done() that first erases the keys. */
-void	 message_done(struct buf *);
 
 #endif

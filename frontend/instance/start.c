@@ -3,12 +3,16 @@
  */
 #include "frontend/instance/start.h"
 
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/site/site.h"
 #include "frontend/instance/unserved.h"
@@ -59,7 +63,8 @@ start_need_service(const struct cli *cli)
 	    "there is no -c FILE%s", conf_default_path(NULL),
 	    access(conf_default_path(NULL), F_OK) == 0 ?
 	    "has not been set up" : "does not exist",
-	    strcmp(cli->verb->name, "run") == 0 ? " or PAYONCE_GATEWAY" : "");
+	    text_if(strcmp(cli->verb->name, "run") == 0,
+	    " or PAYONCE_GATEWAY"));
 	advise_real_money();
 	return EXIT_CODE_FAILED;
 }
@@ -87,10 +92,11 @@ int
 start_run(const struct cli *cli, const struct instance *o, const char *env_file)
 {
 	/* The settings may name the variables of further vendors. */
-	struct conf	*conf = o->settings != NULL ?
-			    models_load_conf(o->settings) : NULL;
+	if (o->settings != NULL) {
+		struct conf *conf = models_load_conf(o->settings);
 
-	conf_free(&conf);
+		conf_free(&conf);
+	}
 	return envfile_load(cli, NULL, env_file);
 }
 
@@ -98,32 +104,37 @@ start_run(const struct cli *cli, const struct instance *o, const char *env_file)
 static void
 advise_prices(const struct models *all, const char *name)
 {
-	struct instance	 usual = { .state = NULL };
-	char		*command = again_command("--state",
-			    instance_is_shadowed() && instance_default_state(
-			    &usual, INSTANCE_RUNS) ? usual.state : NULL);
-	const struct renewal r = { all->conf, models_guess(all, name), name,
-			    command, stderr };
+	struct instance usual = {};
 
-	if (r.provider != NULL ? strpbrk(name, "-/") != NULL &&
-	    renewal_is_needed(&r) : strpbrk(name, "0123456789") != NULL)
-		renewal_advise(&r);
-	mem_free(command);
+	if (instance_is_shadowed())
+		(void)instance_default_state(&usual, INSTANCE_RUNS);
+
+	SCOPED_TEXT char *command = again_command("--state", usual.state);
+	const struct renewal r = { all->conf, models_guess(all, name), name,
+	    command, stderr };
+
+	if (r.provider == NULL && strpbrk(name, "0123456789") == NULL)
+		return;
+	if (r.provider != NULL &&
+	    (strpbrk(name, "-/") == NULL || !renewal_is_needed(&r)))
+		return;
+	renewal_advise(&r);
 }
 
 static int
 refuse_name(const struct cli *cli, struct models *all, const char *name)
 {
-	const char	*near[NEAREST_MAX];
-	const size_t	 count = models_list(all) ?
-			    models_nearest(all, name, near) : 0;
-	char		 list[NEAREST_MAX * (MODEL_NAME_MAX + 2) + 32] = "";
-	char		*prices = pricefile_read_user(cli);
+	const char *near[NEAREST_MAX];
+	char list[NEAREST_MAX * (MODEL_NAME_MAX + 2) + 32] = "";
+	SCOPED_TEXT char *prices = pricefile_read_user(cli);
 
 	/* A damaged list may be why the model is unknown. */
 	if (prices == NULL)
 		return EXIT_CODE_FAILED;
-	mem_free(prices);
+	models_list(all);
+
+	const size_t count = models_nearest(all, name, near);
+
 	for (size_t i = 0; i < count; i++)
 		(void)snprintf(list + strlen(list), sizeof(list) - strlen(list),
 		    "%s%s", i > 0 ? ", " : "; the nearest: ", near[i]);
@@ -151,17 +162,30 @@ may_have_settings(const struct instance *o, const struct start *s)
 static bool
 may_be_defined(const struct instance *o, const struct start *s)
 {
-	char		*key = directory_read_in(s->out, BATCH_MARKER, 4096);
-	struct conf	*conf = o->state != NULL ? instance_load_conf(o, NULL) :
-			    NULL;
-	const bool	 may_be = s->has_dedupe || key != NULL ||
-			    (o->state != NULL ? conf == NULL ||
-			    conf_find_provider(conf, o->provider) != NULL :
-			    strpbrk(o->provider, "0123456789") == NULL);
+	SCOPED_TEXT char *key = directory_read_in(s->out, BATCH_MARKER, 4096);
+	SCOPED(conf_free) struct conf *conf = NULL;
 
-	conf_free(&conf);
-	mem_free(key);
-	return may_be && may_have_settings(o, s);
+	if (o->state != NULL)
+		conf = instance_load_conf(o, NULL);
+	if (!may_have_settings(o, s))
+		return false;
+	if (s->has_dedupe || key != NULL)
+		return true;
+	if (o->state == NULL)
+		return strpbrk(o->provider, "0123456789") == NULL;
+	return conf == NULL || conf_find_provider(conf, o->provider) != NULL;
+}
+
+/* Whether the provider of an earlier start, with that model or "", fits. */
+static bool
+fits_earlier(const struct models *all, const char *provider, const char *model,
+    const char *name)
+{
+	if (model == NULL || conf_find_provider(all->conf, provider) == NULL)
+		return false;
+	if (model[0] != '\0')
+		return strcmp(model, name) == 0;
+	return models_is_served(all, provider, name);
 }
 
 /*
@@ -172,61 +196,65 @@ static int
 choose(const struct cli *cli, const struct conf *conf, struct instance *o,
     struct start *s)
 {
-	char		*path = mem_printf("%s/" PROVIDER_FILE, s->out);
-	char		*earlier = NULL, *model = NULL;
-	const char	*provider = NULL;
-	struct models	 all;
-	int		 rc = 0;
+	SCOPED_TEXT char *earlier = directory_read_in(s->out, PROVIDER_FILE,
+	    4096);
+	SCOPED(models_done) struct models all = {};
+	char *model = earlier;
+	const char *provider = earlier;
+	int rc = 0;
 
-	if (path != NULL && fd_read_file(path, 4096, &earlier, NULL) == 0) {
-		model = earlier;
-		(void)strsep(&model, " ");
+	(void)strsep(&model, " ");
+	models_read(&all, conf);
+	if (!fits_earlier(&all, earlier, model, o->provider)) {
+		provider = models_choose(&all, o->provider);
+		if (provider == NULL && (text_is_same(earlier, o->provider) ||
+		    (earlier == NULL && may_be_defined(o, s))))
+			return 0;
+		if (provider == NULL)
+			return refuse_name(cli, &all, o->provider);
+		if (o->model == NULL && !may_have_settings(o, s))
+			rc = unserved_check(cli, conf, provider, o->provider,
+			    o->settings);
 	}
-	if (!models_read(&all, conf)) {
-		cli_fail(cli, NULL, "out of memory");
-		rc = EXIT_CODE_FAILED;
-	} else if (model != NULL && conf_find_provider(conf, earlier) != NULL &&
-	    (model[0] != '\0' ? strcmp(model, o->provider) == 0 :
-	    models_is_served(&all, earlier, o->provider))) {
-		provider = earlier;
-	} else if ((provider = models_choose(&all, o->provider)) == NULL &&
-	    (earlier != NULL ? strcmp(earlier, o->provider) != 0 :
-	    !may_be_defined(o, s))) {
-		rc = refuse_name(cli, &all, o->provider);
-	} else if (provider != NULL && o->model == NULL &&
-	    !may_have_settings(o, s)) {
-		rc = unserved_check(cli, conf, provider, o->provider,
-		    o->settings);
-	}
-	if (provider != NULL) {
-		(void)strlcpy(s->provider, provider, sizeof(s->provider));
-		s->model = o->provider;
-		o->model = o->model != NULL ? o->model : o->provider;
-		o->provider = s->provider;
-	}
-	models_done(&all);
-	mem_free(earlier);
-	mem_free(path);
+	(void)strlcpy(s->provider, provider, sizeof(s->provider));
+	s->model = o->provider;
+	o->model = text_or(o->model, o->provider);
+	o->provider = s->provider;
 	return rc;
 }
 
 int
 start_batch(const struct cli *cli, struct instance *o, struct start *s)
 {
-	struct conf	*conf = models_load_conf(o->settings);
-	char		 variable[KEY_VARIABLE_MAX];
-	int		 rc = envfile_load(cli, conf, s->env_file);
+	SCOPED(conf_free) struct conf *conf = models_load_conf(o->settings);
+	char variable[KEY_VARIABLE_MAX];
+	int rc = envfile_load(cli, conf, s->env_file);
 
 	s->model = o->model;
 	/* The instance says what is wrong with the settings. */
-	if (rc == 0 && conf != NULL && !conf_find_provider(conf, o->provider))
-		rc = choose(cli, conf, o, s);
-	if (rc == 0 && conf != NULL && conf_find_provider(conf, o->provider) &&
+	if (rc != 0 || conf == NULL)
+		return rc;
+	if (conf_find_provider(conf, o->provider) == NULL &&
+	    (rc = choose(cli, conf, o, s)) != 0)
+		return rc;
+	if (conf_find_provider(conf, o->provider) != NULL &&
 	    s->env_file == NULL && o->key_file == NULL &&
 	    envfile_has_key(conf, o->provider, variable))
-		rc = refuse_key(cli, variable);
-	conf_free(&conf);
-	return rc;
+		return refuse_key(cli, variable);
+	return 0;
+}
+
+/* A key in ./.env counts only if the environment has none at all. */
+static bool
+has_key(const struct conf *conf, const char *provider)
+{
+	char variable[KEY_VARIABLE_MAX];
+
+	if (conf == NULL || conf_find_provider(conf, provider) == NULL)
+		return false;
+	if (start_has_keys())
+		return models_has_key(conf, provider);
+	return envfile_has_key(conf, provider, variable);
 }
 
 /* The first common vendor whose key is present; else the help's example. */
@@ -234,16 +262,12 @@ static void
 propose_by_key(const struct conf *conf, char ret[MODEL_NAME_MAX])
 {
 	static const char *const common[] = { "openai_chat", "anthropic",
-				    "gemini", "mistral", "groq", "deepseek",
-				    "xai_chat", "openrouter", "fal",
-				    "replicate" };
-	char			 variable[KEY_VARIABLE_MAX];
-	size_t			 first = 0;
+	    "gemini", "mistral", "groq", "deepseek", "xai_chat", "openrouter",
+	    "fal", "replicate" };
+	size_t first = 0;
 
-	for (size_t i = sizeof(common) / sizeof(*common); i-- > 0;)
-		if (conf != NULL && conf_find_provider(conf, common[i]) &&
-		    (start_has_keys() ? models_has_key(conf, common[i]) :
-		    envfile_has_key(conf, common[i], variable)))
+	for (size_t i = countof(common); i-- > 0;)
+		if (has_key(conf, common[i]))
 			first = i;
 	(void)strlcpy(ret, first > 0 ? common[first] : "gpt-5.4-mini",
 	    MODEL_NAME_MAX);
@@ -254,29 +278,26 @@ void
 start_propose(const struct conf *conf, const char *out, const char *model,
     char ret[MODEL_NAME_MAX])
 {
-	char	*provider = directory_read_in(out, PROVIDER_FILE, 4096);
-	char	*key = directory_read_in(out, BATCH_MARKER, 4096);
-	char	*earlier = provider;
+	SCOPED_TEXT char *provider = directory_read_in(out, PROVIDER_FILE,
+	    4096);
+	SCOPED_TEXT char *key = directory_read_in(out, BATCH_MARKER, 4096);
+	char *earlier = provider;
 
 	(void)strsep(&earlier, " ");
 	if (earlier != NULL && (model == NULL || strcmp(model, earlier) == 0))
-		(void)strlcpy(ret, earlier[0] != '\0' ? earlier : provider,
+		(void)strlcpy(ret, text_filled_or(earlier, provider),
 		    MODEL_NAME_MAX);
 	else if (model != NULL && (key == NULL || earlier != NULL))
 		(void)strlcpy(ret, model, MODEL_NAME_MAX);
 	else if (key == NULL)
 		propose_by_key(conf, ret);
-	mem_free(provider);
-	mem_free(key);
 }
 
 void
 start_remember(const struct instance *o, const struct start *s)
 {
-	char	*text = mem_printf("%s %s", o->provider, s->model != NULL ?
-		    s->model : "");
+	SCOPED_TEXT char *text = mem_printf("%s %s", o->provider,
+	    text_or_empty(s->model));
 
-	if (text != NULL)
-		(void)fd_replace_file(s->out, PROVIDER_FILE, text);
-	mem_free(text);
+	(void)fd_replace_file(s->out, PROVIDER_FILE, text);
 }

@@ -4,6 +4,7 @@
 #include "frontend/instance/unserved.h"
 
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "common/process/exitcodes.h"
@@ -49,7 +50,7 @@ is_redirected(const struct desc *d)
 	static const char *const keys[] = { "base", "vars", "submit.url" };
 	const struct desc_item	*item;
 
-	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++)
+	for (size_t i = 0; i < countof(keys); i++)
 		if ((item = desc_find(d, keys[i])) != NULL &&
 		    (item->file == NULL ||
 		    strstr(item->file, "/providers.d/") == NULL))
@@ -94,7 +95,7 @@ unserved_check(const struct cli *cli, const struct conf *conf,
 {
 	const struct desc	*d = conf_find_provider(conf, provider)->desc;
 
-	for (size_t i = 0; i < sizeof(table) / sizeof(*table); i++) {
+	for (size_t i = 0; i < countof(table); i++) {
 		if (!applies(&table[i], d, model))
 			continue;
 		cli_fail(cli, NULL, "%s %s; nothing was bought", model,

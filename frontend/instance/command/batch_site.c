@@ -9,9 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
-#include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/sha256.h"
 #include "frontend/instance/instance.h"
 #include "frontend/instance/keeper/totals.h"
@@ -35,14 +36,12 @@ name_batch(const char *key, char ret[GUEST_NAME_SIZE])
 static char *
 read_record(const char *out)
 {
-	char	*text = directory_read_in(out, RECORD, PATH_MAX);
+	SCOPED_TEXT char *text = directory_read_in(out, RECORD, PATH_MAX);
 
-	if (text != NULL && text[0] == '/') {
-		text[strcspn(text, "\n")] = '\0';
-		return text;
-	}
-	mem_free(text);
-	return NULL;
+	if (text == NULL || text[0] != '/')
+		return NULL;
+	text[strcspn(text, "\n")] = '\0';
+	return scope_take(&text);
 }
 
 static void
@@ -50,8 +49,8 @@ set_state(struct instance *o, const char *state, const char *guest)
 {
 	char	 path[SITE_PATH_MAX];
 
-	(void)snprintf(path, sizeof(path), "%s%s%s", state, guest != NULL ?
-	    "/" GUESTS "/" : "", guest != NULL ? guest : "");
+	(void)snprintf(path, sizeof(path), "%s%s%s", state,
+	    text_if(guest != NULL, "/" GUESTS "/"), text_or_empty(guest));
 	(void)strlcpy(o->default_state, path, sizeof(o->default_state));
 	o->state = o->default_state;
 }
@@ -98,48 +97,51 @@ find_state(struct instance *o, const char *name, const char *record)
 int
 instance_refuse_missing(const struct cli *cli, const char *out)
 {
-	char	*record = read_record(out);
-	char	*shown = record != NULL ? term_clean(record) : NULL;
+	SCOPED_TEXT char *record = read_record(out);
+	SCOPED_TEXT char *shown = term_clean(text_or_empty(record));
 
 	cli_fail(cli, NULL, "%s belongs to a batch that was purged, or whose "
 	    "state is not here; nothing was bought\n"
 	    "  next: copy %s%s from the machine on which the batch ran, and "
 	    "add --state COPY.  Another --out buys every row again", out,
-	    shown != NULL ? "the directory " : "the state directory that its "
-	    "first start printed", shown != NULL ? shown : "");
-	mem_free(shown);
-	mem_free(record);
+	    record != NULL ? "the directory " :
+	    "the state directory that its first start printed", shown);
 	return EXIT_CODE_FAILED;
 }
 
 int
 instance_select_batch(struct cli *cli, struct instance *o)
 {
-	static char	 name[GUEST_NAME_SIZE];
-	const char	*out = o->state;
-	char		*key = directory_read_in(out, BATCH_MARKER, PATH_MAX);
-	char		 state[PATH_MAX], *record = NULL;
-	int		 rc = 0;
+	static char name[GUEST_NAME_SIZE];
+	const char *out = o->state;
+	SCOPED_TEXT char *key = directory_read_in(out, BATCH_MARKER, PATH_MAX);
+	char state[PATH_MAX];
 
-	if (key == NULL ? guest_split(out, state, name) : name_batch(key, name))
+	if (key == NULL) {
+		if (guest_split(out, state, name))
+			cli->batch = name;
+		return 0;
+	}
+
+	SCOPED_TEXT char *record = read_record(out);
+
+	if (name_batch(key, name))
 		cli->batch = name;
-	if (key != NULL && !find_state(o, name, record = read_record(out)))
-		rc = instance_refuse_missing(cli, out);
-	mem_free(record);
-	mem_free(key);
-	return rc;
+	if (!find_state(o, name, record))
+		return instance_refuse_missing(cli, out);
+	return 0;
 }
 
 static int
 query(struct cli *cli, const char *state, const char *sql, const char *key,
     PGresult **ret)
 {
-	struct instance	 visited = { .state = state };
-	int		 rc = instance_join(cli, &visited, INSTANCE_VERB);
+	struct instance visited = { .state = state };
+	int rc = instance_join(cli, &visited, INSTANCE_VERB);
 
 	cli->conf_path = visited.conf;
-	if (rc == 0 && (rc = db_open(cli)) == 0 &&
-	    (*ret = db_query(cli, sql, 1, &key)) == NULL)
+	if (rc == 0 && (db_open(cli) != 0 ||
+	    (*ret = db_query(cli, sql, 1, &key)) == NULL))
 		rc = EXIT_CODE_FAILED;
 	db_close(cli);
 	cli->conf_path = NULL;
@@ -151,13 +153,11 @@ query(struct cli *cli, const char *state, const char *sql, const char *key,
 static int
 refuse_record(const struct cli *cli, const char *out, const char *record)
 {
-	char	*shown = term_clean(record);
+	SCOPED_TEXT char *shown = term_clean(record);
 
 	cli_fail(cli, "if that directory is yours, name it with --state",
 	    "%s names the state directory %s, which is not known on this "
-	    "account, so its stored command is not run", out,
-	    shown != NULL ? shown : "");
-	mem_free(shown);
+	    "account, so its stored command is not run", out, shown);
 	return EXIT_CODE_FAILED;
 }
 
@@ -165,23 +165,24 @@ int
 instance_query_batch(struct cli *cli, const char *state, const char *key,
     const char *out, const char *sql, PGresult **ret)
 {
-	struct instance	 o = { .state = state };
-	char		 name[GUEST_NAME_SIZE], *record = read_record(out);
-	const bool	 is_known = record != NULL &&
-			    totals_is_registered(record);
-	int		 rc = 0;
+	struct instance o = { .state = state };
+	SCOPED_TEXT char *record = read_record(out);
+	const bool is_known = record != NULL && totals_is_registered(record);
+	char name[GUEST_NAME_SIZE];
 
-	if (state != NULL ? instance_exists(state) : name_batch(key, name) &&
-	    find_state(&o, name, is_known ? record : NULL))
-		rc = query(cli, guest_split(o.state, o.shared, o.guest) ?
-		    o.shared : o.state, sql, key, ret);
-	else if (state == NULL && record != NULL && !is_known &&
-	    instance_exists(record))
-		rc = refuse_record(cli, out, record);
-	else if (state != NULL || record != NULL)
-		rc = instance_refuse_missing(cli, out);
-	mem_free(record);
-	return rc;
+	if (state != NULL && !instance_exists(state))
+		return instance_refuse_missing(cli, out);
+	if (state != NULL || (name_batch(key, name) &&
+	    find_state(&o, name, is_known ? record : NULL))) {
+		const bool is_guest = guest_split(o.state, o.shared, o.guest);
+
+		return query(cli, is_guest ? o.shared : o.state, sql, key, ret);
+	}
+	if (record == NULL)
+		return 0;
+	if (!is_known && instance_exists(record))
+		return refuse_record(cli, out, record);
+	return instance_refuse_missing(cli, out);
 }
 
 /* A dry run or a failed start leaves a directory, but no job. */
@@ -189,12 +190,11 @@ static int
 has_started(struct cli *cli, const struct instance *o, const char *key,
     bool *ret)
 {
-	PGresult	*res = NULL;
-	const int	 rc = query(cli, o->shared, "SELECT FROM payonce.job "
-			    "WHERE dedupe_key = $1", key, &res);
+	SCOPED_ROWS PGresult *res = NULL;
+	const int rc = query(cli, o->shared, "SELECT FROM payonce.job WHERE "
+	    "dedupe_key = $1", key, &res);
 
 	*ret = PQntuples(res) > 0 || instance_is_running(o->state);
-	PQclear(res);
 	return rc;
 }
 
@@ -276,21 +276,22 @@ check_guest(struct cli *cli, struct instance *o, const char *key,
 static int
 choose(struct cli *cli, struct instance *o, const char *key, const char *out)
 {
-	const bool	 is_named = o->state != NULL;
-	char		 name[GUEST_NAME_SIZE];
-	char		*record = out != NULL ? read_record(out) : NULL;
-	bool		 is_found = is_named;
+	const bool is_named = o->state != NULL;
+	SCOPED_TEXT char *record = out != NULL ? read_record(out) : NULL;
+	char name[GUEST_NAME_SIZE];
 
-	if (name_batch(key, name) && is_named)
+	if (name_batch(key, name) && is_named) {
 		(void)find_guest(o, o->state, name);
-	else
-		is_found = find_state(o, name, record);
-	mem_free(record);
-	if (!is_found)
-		return out != NULL ? instance_refuse_missing(cli, out) :
-		    place_new(cli, o, name);
-	if (!guest_split(o->state, o->shared, o->guest))
-		return is_named ? 0 : stay_alone(cli, o, name);
+	} else if (!find_state(o, name, record)) {
+		if (out != NULL)
+			return instance_refuse_missing(cli, out);
+		return place_new(cli, o, name);
+	}
+	if (!guest_split(o->state, o->shared, o->guest)) {
+		if (is_named)
+			return 0;
+		return stay_alone(cli, o, name);
+	}
 	if (strcmp(o->guest, name) != 0)
 		return cli_usage(cli, "%s is the state of another batch",
 		    o->state);
@@ -301,17 +302,20 @@ int
 instance_join_batch(struct cli *cli, struct instance *o, const char *key,
     const char *out)
 {
-	struct instance	 reader = { .state = NULL };
-	int		 rc;
+	/* It keeps the database running until the batch has joined. */
+	SCOPED(instance_leave) struct instance reader = {};
+	int rc;
 
-	if ((rc = instance_check_alone(cli)) == 0 &&
-	    (rc = choose(cli, o, key, out)) == 0 &&
-	    (rc = instance_choose_defaults(cli, o, key, &reader)) == 0 &&
-	    (rc = instance_join(cli, o, INSTANCE_BATCH)) == 0)
-		cli->conf_path = o->conf;
-	/* Until here it has kept the database running. */
-	instance_leave(&reader);
-	return rc;
+	if ((rc = instance_check_alone(cli)) != 0)
+		return rc;
+	if ((rc = choose(cli, o, key, out)) != 0)
+		return rc;
+	if ((rc = instance_choose_defaults(cli, o, key, &reader)) != 0)
+		return rc;
+	if ((rc = instance_join(cli, o, INSTANCE_BATCH)) != 0)
+		return rc;
+	cli->conf_path = o->conf;
+	return 0;
 }
 
 int

@@ -6,12 +6,14 @@
  * SDKs, whose vendors must stay reachable.
  */
 #include <glob.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/instance/command/request.h"
 #include "frontend/instance/message.h"
 #include "frontend/lib/report/report.h"
@@ -41,27 +43,29 @@ add_file(struct buf *pem, const char *path)
 			rc = buf_printf(pem, "%.*s\n", size, at);
 	}
 	mem_free_secret(text, len);
-	return rc != 0 ? po_strerrno(rc) : buf_left(pem) == before ?
-	    "it has no certificate in PEM format" : NULL;
+	if (rc != 0)
+		return po_strerrno(rc);
+	if (buf_left(pem) == before)
+		return "it has no certificate in PEM format";
+	return NULL;
 }
 
 /* OpenSSL finds a directory's certificates by the hashes in their names. */
 static void
 add_directories(struct buf *pem, const char *list)
 {
-	char	*copy = mem_strdup(list), *next = copy, *dir, *pattern;
-	glob_t	 g;
+	SCOPED_TEXT char *copy = mem_strdup(list);
 
-	while ((dir = strsep(&next, ":")) != NULL) {
-		pattern = mem_printf("%s/????????.[0-9]", dir);
-		if (pattern != NULL && glob(pattern, 0, NULL, &g) == 0) {
-			for (size_t i = 0; i < g.gl_pathc; i++)
-				(void)add_file(pem, g.gl_pathv[i]);
-			globfree(&g);
-		}
-		mem_free(pattern);
+	for (char *next = copy; next != NULL;) {
+		SCOPED_TEXT char *pattern = mem_printf("%s/????????.[0-9]",
+		    strsep(&next, ":"));
+		SCOPED(globfree) glob_t g = {};
+
+		if (glob(pattern, 0, NULL, &g) != 0)
+			continue;
+		for (size_t i = 0; i < g.gl_pathc; i++)
+			(void)add_file(pem, g.gl_pathv[i]);
 	}
-	mem_free(copy);
 }
 
 bool
@@ -70,20 +74,22 @@ certificates_add(const struct cli *cli, struct buf *m)
 	static const char *const names[] = { "SSL_CERT_FILE",
 	    "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "NODE_EXTRA_CA_CERTS",
 	    "AWS_CA_BUNDLE" };
-	const char	*path, *why;
-	struct buf	 pem;
-	bool		 is_added = true, has_system = true;
+	SCOPED_BUF struct buf pem = { .max = MESSAGE_MAX / 2 };
+	const char *path, *why;
+	bool is_added = true, has_system = true;
 
-	buf_init(&pem, MESSAGE_MAX / 2);
-	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		if ((path = getenv(names[i])) == NULL || path[0] == '\0')
 			continue;
 		has_system &= i > 0;
 		if ((why = add_file(&pem, path)) == NULL)
 			continue;
-		cli_fail(cli, i == 0 ? "correct or unset that variable" : NULL,
-		    "%s=%s %s: %s", names[i], path, i == 0 ? "cannot be used" :
-		    "is ignored", why);
+		if (i == 0)
+			cli_fail(cli, "correct or unset that variable",
+			    "%s=%s cannot be used: %s", names[i], path, why);
+		else
+			cli_fail(cli, NULL, "%s=%s is ignored: %s", names[i],
+			    path, why);
 		is_added &= i > 0;
 	}
 	if ((path = getenv("SSL_CERT_DIR")) != NULL && path[0] != '\0')
@@ -92,6 +98,5 @@ certificates_add(const struct cli *cli, struct buf *m)
 		(void)add_file(&pem, trust_system_file());
 	is_added &= buf_left(&pem) == 0 ||
 	    message_add(m, "certificates", buf_text(&pem));
-	buf_done(&pem);
 	return is_added;
 }

@@ -7,13 +7,15 @@
  * doubt the answer is yes, since a needless wait costs only time.
  */
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
-#include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "frontend/instance/command/exit_wait.h"
 #include "frontend/instance/site/site.h"
 
@@ -45,47 +47,43 @@ is_among(const char *list, const char *name)
 static bool
 read_process(const char *dir, struct process *ret)
 {
-	char		*text = directory_read_in(dir, "stat", TEXT_MAX);
-	const char	*at = text;
-	const char	*name = text != NULL ? strchr(text, '(') : NULL;
-	const char	*end = name != NULL ? strrchr(name, ')') : NULL;
-	const bool	 is_read = end != NULL && strlen(end) > strlen(") S ");
-	long long	 numbers[3];
+	SCOPED_TEXT char *text = directory_read_in(dir, "stat", TEXT_MAX);
+	const char *at = text_or_empty(text);
+	const char *name = strchr(at, '(');
+	const char *end = strrchr(text_or_empty(name), ')');
+	long long numbers[3];
 
-	if (is_read) {
-		ret->pid = num_take(&at);
-		(void)snprintf(ret->name, sizeof(ret->name), "%.*s",
-		    (int)(end - name - 1), name + 1);
-		at = end + strlen(") S");
-		for (size_t i = 0; i < 3; i++) {
-			at += *at == ' ';
-			numbers[i] = num_take(&at);
-		}
-		ret->parent = numbers[0];
-		ret->session = numbers[2];
+	if (end == NULL || strlen(end) <= strlen(") S "))
+		return false;
+	ret->pid = num_take(&at);
+	(void)snprintf(ret->name, sizeof(ret->name), "%.*s",
+	    (int)(end - name - 1), name + 1);
+	at = end + strlen(") S");
+	for (size_t i = 0; i < countof(numbers); i++) {
+		at += *at == ' ';
+		numbers[i] = num_take(&at);
 	}
-	mem_free(text);
-	return is_read;
+	ret->parent = numbers[0];
+	ret->session = numbers[2];
+	return true;
 }
 
 static bool
 has_terminal(void)
 {
-	int		 fd = open("/dev/tty", O_RDONLY | O_NONBLOCK |
-			    O_CLOEXEC);
-	const bool	 is_open = fd != -1;
+	SCOPED_FD int fd = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 
-	fd_close(&fd);
-	return is_open || isatty(STDIN_FILENO) == 1;
+	return fd != -1 || isatty(STDIN_FILENO) == 1;
 }
 
 /* Such a shell has neither a script nor -c, and has a terminal or -i. */
 static bool
 is_interactive_shell(const char *dir, const struct process *p)
 {
-	char	 path[64], *line = NULL;
-	size_t	 len = 0;
-	bool	 is_forced = false, is_value = true, has_operand = false;
+	SCOPED_TEXT char *line = NULL;
+	char path[64];
+	size_t len = 0;
+	bool is_forced = false, is_value = true, has_operand = false;
 
 	(void)snprintf(path, sizeof(path), "%s/cmdline", dir);
 	if (!is_among(SHELLS, p->name) ||
@@ -98,7 +96,6 @@ is_interactive_shell(const char *dir, const struct process *p)
 		is_value = is_among(" -o +o -O --rcfile --init-file "
 		    "--init-command ", w);
 	}
-	mem_free(line);
 	return !has_operand && (is_forced || has_terminal());
 }
 
@@ -109,16 +106,14 @@ is_interactive_shell(const char *dir, const struct process *p)
 static bool
 is_manager(const struct process *p)
 {
-	char	*line = NULL;
-	size_t	 len = 0;
-	bool	 is_alone;
+	SCOPED_TEXT char *line = NULL;
+	size_t len = 0;
 
 	if (strncmp(p->name, "init", strlen("init")) != 0)
 		return is_among(MANAGERS, p->name);
-	is_alone = fd_read_file("/proc/1/cmdline", COMMAND_MAX, &line, &len) ==
-	    0 && (strlen(line) + 1 >= len || line[strlen(line) + 1] == '\0');
-	mem_free(line);
-	return is_alone;
+	if (fd_read_file("/proc/1/cmdline", COMMAND_MAX, &line, &len) != 0)
+		return false;
+	return strlen(line) + 1 >= len || line[strlen(line) + 1] == '\0';
 }
 
 /*

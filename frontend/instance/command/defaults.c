@@ -6,10 +6,12 @@
  * provider's default model must add the former one to the table below.
  */
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
@@ -25,8 +27,6 @@ static const struct former {
 	{ "openai_edit", "gpt-image-2" },
 	{ "ark_image", "doubao-seedream-5-0-260128" }
 };
-
-enum { FORMERS = sizeof(formers) / sizeof(*formers) };
 
 /*
  * A task gets the default model when it is claimed.  Until then only the kind
@@ -56,9 +56,10 @@ has_hosts(const char *provider)
 const char *
 instance_model_host(const char *provider, const char *model)
 {
-	return has_hosts(provider) && model != NULL && fnmatch(
-	    "@(dola|dreamina|seedance|seedream)-*", model, FNM_EXTMATCH) == 0 ?
-	    BYTEPLUS : NULL;
+	if (!has_hosts(provider) || model == NULL || fnmatch(
+	    "@(dola|dreamina|seedance|seedream)-*", model, FNM_EXTMATCH) != 0)
+		return NULL;
+	return BYTEPLUS;
 }
 
 bool
@@ -84,7 +85,7 @@ may_use(const struct instance *o, const struct former *f)
 static bool
 has_choice(const struct instance *o)
 {
-	for (size_t i = 0; i < FORMERS; i++)
+	for (size_t i = 0; i < countof(formers); i++)
 		if (may_use(o, &formers[i]))
 			return true;
 	return has_hosts(o->provider);
@@ -94,40 +95,50 @@ static int
 keep_model(struct cli *cli, struct instance *o, const char *key,
     const struct former *f)
 {
-	struct conf	*shipped = models_load_conf(NULL);
-	char		*kind = guest_kind(f->provider, o->guest);
-	const size_t	 len = strlen(o->defaults);
-	struct example	 today = { .model = "" };
-	PGresult	*res = NULL;
+	SCOPED(conf_free) struct conf *shipped = models_load_conf(NULL);
+	SCOPED_TEXT char *kind = guest_kind(f->provider, o->guest);
+	const size_t len = strlen(o->defaults);
+	struct example today = {};
 
 	if (shipped != NULL && conf_find_provider(shipped, f->provider) != NULL)
 		example_read(shipped, f->provider, &today);
-	if (kind != NULL)
-		res = db_query(cli, former_sql, 4, (const char *[]){ key, kind,
-		    f->model, today.model });
+
+	SCOPED_ROWS PGresult *res = db_query(cli, former_sql, 4,
+	    (const char *[]){ key, kind, f->model, today.model });
+
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
 	if (PQntuples(res) > 0)
 		(void)snprintf(o->defaults + len, sizeof(o->defaults) - len,
 		    " %s=%s", f->provider, f->model);
-	mem_free(kind);
-	conf_free(&shipped);
-	if (res == NULL)
-		return EXIT_CODE_FAILED;
-	PQclear(res);
 	return 0;
 }
 
 static int
 keep_host(struct cli *cli, struct instance *o, const char *key)
 {
-	PGresult	*res = db_query(cli, host_sql, 2,
-			    (const char *[]){ key, o->provider });
+	SCOPED_ROWS PGresult *res = db_query(cli, host_sql, 2,
+	    (const char *[]){ key, o->provider });
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	if (PQntuples(res) > 0)
 		o->host = db_bool(res, 0, "is_moved") ? BYTEPLUS : NULL;
-	PQclear(res);
 	return 0;
+}
+
+static int
+keep_defaults(struct cli *cli, struct instance *o, const char *key)
+{
+	if (db_open(cli) != 0)
+		return EXIT_CODE_FAILED;
+	for (size_t i = 0; i < countof(formers); i++)
+		if (may_use(o, &formers[i]) &&
+		    keep_model(cli, o, key, &formers[i]) != 0)
+			return EXIT_CODE_FAILED;
+	if (!has_hosts(o->provider))
+		return 0;
+	return keep_host(cli, o, key);
 }
 
 int
@@ -139,16 +150,11 @@ instance_choose_defaults(struct cli *cli, struct instance *o, const char *key,
 	o->host = instance_model_host(o->provider, o->model);
 	if (!has_choice(o) || !instance_exists(o->state))
 		return 0;
-	reader->state = o->shared[0] != '\0' ? o->shared : o->state;
+	reader->state = text_filled_or(o->shared, o->state);
 	if ((rc = instance_join(cli, reader, INSTANCE_VERB)) != 0)
 		return rc;
 	cli->conf_path = reader->conf;
-	rc = db_open(cli);
-	for (size_t i = 0; rc == 0 && i < FORMERS; i++)
-		if (may_use(o, &formers[i]))
-			rc = keep_model(cli, o, key, &formers[i]);
-	if (rc == 0 && has_hosts(o->provider))
-		rc = keep_host(cli, o, key);
+	rc = keep_defaults(cli, o, key);
 	db_close(cli);
 	cli->conf_path = NULL;
 	return rc;
@@ -158,9 +164,9 @@ void
 instance_take_default(const char *defaults, const char *provider, char *model,
     size_t size)
 {
-	char		 word[MODEL_NAME_MAX];
-	const int	 len = snprintf(word, sizeof(word), " %s=", provider);
-	const char	*at = defaults != NULL ? strstr(defaults, word) : NULL;
+	char word[MODEL_NAME_MAX];
+	const int len = snprintf(word, sizeof(word), " %s=", provider);
+	const char *at = strstr(text_or_empty(defaults), word);
 
 	if (at != NULL)
 		(void)snprintf(model, size, "%.*s", (int)strcspn(at + len, " "),

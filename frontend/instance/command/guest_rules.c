@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
 #include "frontend/instance/keeper/guest.h"
@@ -66,26 +66,25 @@ static bool
 agrees_with_runs(const struct conf *conf, const char *provider,
     const char *runs)
 {
-	struct conf	*theirs = instance_load_conf(&(struct instance){
-			    .state = runs }, NULL);
-	const struct conf_provider *a = conf_find_provider(conf, provider);
-	const struct conf_provider *b = theirs != NULL ?
-			    conf_find_provider(theirs, provider) : NULL;
-	const bool	 agrees = a == NULL || b == NULL ||
-			    (has_rules_of(a->desc, b->desc) &&
-			    has_rules_of(b->desc, a->desc));
+	SCOPED(conf_free) struct conf *theirs = instance_load_conf(
+	    &(struct instance){ .state = runs }, NULL);
 
-	conf_free(&theirs);
-	return agrees;
+	if (theirs == NULL)
+		return true;
+
+	const struct conf_provider *a = conf_find_provider(conf, provider);
+	const struct conf_provider *b = conf_find_provider(theirs, provider);
+
+	return a == NULL || b == NULL ||
+	    (has_rules_of(a->desc, b->desc) && has_rules_of(b->desc, a->desc));
 }
 
 /* The keeper reports settings that cannot be read. */
 const char *
 guest_rules_obstacle(const struct instance *o, const char *runs)
 {
-	char		 error[DECODE_ERROR_MAX], *text = NULL;
-	const char	*why = NULL;
-	struct conf	*conf = NULL;
+	SCOPED(conf_free) struct conf *conf = NULL;
+	char error[DECODE_ERROR_MAX], *text = NULL;
 
 	if (o->has_steps)
 		return "its template is a job of steps";
@@ -97,11 +96,15 @@ guest_rules_obstacle(const struct instance *o, const char *runs)
 		conf = instance_load_conf(o, "");
 	else if ((text = settings_file_read(o->settings, error)) != NULL)
 		conf = instance_load_conf(o, text);
-	if (conf != NULL && (why = find_section(conf)) == NULL &&
-	    runs != NULL && !agrees_with_runs(conf, o->provider, runs))
-		why = "its provider's prices, prompts or answers differ from "
-		    "those in the runs' settings";
-	conf_free(&conf);
 	settings_file_free(text);
-	return why;
+	if (conf == NULL)
+		return NULL;
+
+	const char *why = find_section(conf);
+
+	if (why != NULL || runs == NULL ||
+	    agrees_with_runs(conf, o->provider, runs))
+		return why;
+	return "its provider's prices, prompts or answers differ from those in "
+	    "the runs' settings";
 }

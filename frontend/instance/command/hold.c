@@ -1,21 +1,12 @@
 /*
  * hold.c - holds the kinds of a batch's site while the batch is not confirmed.
  */
-#include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/instance/instance.h"
 #include "frontend/lib/advice/again.h"
+#include "frontend/lib/db/execute.h"
 #include "frontend/lib/report/report.h"
-
-static int
-execute(struct cli *cli, const char *sql, const char *guest)
-{
-	PGresult	*res = db_query(cli, sql, guest != NULL, &guest);
-	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
-
-	PQclear(res);
-	return rc;
-}
 
 #define IS_OWN		"coalesce(payonce.guest_of(kind), '') = $1"
 #define HOLD_KINDS	"INSERT INTO payonce.kind_hold (kind, reason, " \
@@ -26,19 +17,19 @@ execute(struct cli *cli, const char *sql, const char *guest)
 int
 instance_hold(struct cli *cli, const char *guest)
 {
-	return execute(cli, "WITH old AS (DELETE FROM payonce.kind_hold WHERE "
-	    IS_OWN " RETURNING 1) " HOLD_KINDS ", (SELECT count(*) FROM old) n",
-	    guest);
+	return db_execute(cli, "WITH old AS (DELETE FROM payonce.kind_hold "
+	    "WHERE " IS_OWN " RETURNING 1) " HOLD_KINDS ", (SELECT count(*) "
+	    "FROM old) n", 1, &guest);
 }
 
 /* A hold that could end by itself is replaced. */
 int
 instance_hold_more(struct cli *cli, const char *guest)
 {
-	return execute(cli, HOLD_KINDS " ON CONFLICT (kind) DO UPDATE SET "
+	return db_execute(cli, HOLD_KINDS " ON CONFLICT (kind) DO UPDATE SET "
 	    "reason = excluded.reason, detail = excluded.detail, by_host = "
 	    "excluded.by_host, until_at = NULL, probe_task = NULL WHERE "
-	    "kind_hold.reason <> 'operator'", guest);
+	    "kind_hold.reason <> 'operator'", 1, &guest);
 }
 
 /* A person's hold on a provider's name also applies to its guests. */
@@ -48,29 +39,28 @@ instance_hold_more(struct cli *cli, const char *guest)
 int
 instance_release(struct cli *cli, const char *guest)
 {
-	int	 rc;
-
-	if ((rc = execute(cli, "UPDATE payonce.kind_hold h SET by_host = NULL, "
+	if (db_execute(cli, "UPDATE payonce.kind_hold h SET by_host = NULL, "
 	    "detail = p.detail FROM payonce.kind_hold p WHERE "
-	    INHERITS("h.kind"), guest)) != 0 ||
-	    (rc = execute(cli, "DELETE FROM payonce.kind_hold WHERE by_host = "
+	    INHERITS("h.kind"), 1, &guest) != 0)
+		return EXIT_CODE_FAILED;
+	if (db_execute(cli, "DELETE FROM payonce.kind_hold WHERE by_host = "
 	    "'payonce batch' AND " IS_OWN " RETURNING pg_notify('payonce_new', "
-	    "kind)", guest)) != 0)
-		return rc;
-	return execute(cli, "SELECT payonce.resend_lost()", NULL);
+	    "kind)", 1, &guest) != 0)
+		return EXIT_CODE_FAILED;
+	return db_execute(cli, "SELECT payonce.resend_lost()", 0, NULL);
 }
 
 void
 instance_advise_hold(struct cli *cli, const struct instance *o,
     const char *kind)
 {
-	char	*command;
-
 	if (db_count(cli, "SELECT FROM payonce.kind_hold p WHERE "
-	    INHERITS("$2"), 2, (const char *[]){ o->guest, kind }) <= 0 ||
-	    (command = again_command("--state", o->shared)) == NULL)
+	    INHERITS("$2"), 2, (const char *[]){ o->guest, kind }) <= 0)
 		return;
-	(void)printf("  First end the hold on %s:\n    %s release %s\n",
-	    o->provider, command, o->provider);
-	mem_free(command);
+
+	SCOPED_TEXT char *command = again_command("--state", o->shared);
+
+	if (command != NULL)
+		(void)printf("  First end the hold on %s:\n    %s release %s\n",
+		    o->provider, command, o->provider);
 }

@@ -1,6 +1,7 @@
 /*
  * join.c - a command's side of the instance: finding, starting, leaving.
  */
+#include <sys/param.h>
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -11,14 +12,16 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/log.h"
-#include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/instance/command/request.h"
 #include "frontend/instance/instance.h"
@@ -59,8 +62,9 @@ instance_default_state(struct instance *o, const char *name)
 int
 instance_check_alone(const struct cli *cli)
 {
-	return cli->conf_path == NULL && cli->conninfo == NULL ? 0 :
-	    cli_usage(cli, "--real-money has its own database; leave out -c "
+	if (cli->conf_path == NULL && cli->conninfo == NULL)
+		return 0;
+	return cli_usage(cli, "--real-money has its own database; leave out -c "
 	    "and -d");
 }
 
@@ -87,29 +91,26 @@ instance_exists(const char *state)
 bool
 instance_is_running(const char *state)
 {
-	char	 path[SITE_PATH_MAX];
-	int	 fd;
-	bool	 is_locked;
+	char path[SITE_PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/" SITE_LOCK, state);
-	fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	is_locked = fd != -1 && flock(fd, LOCK_SH | LOCK_NB) != 0 &&
+
+	SCOPED_FD int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	return fd != -1 && flock(fd, LOCK_SH | LOCK_NB) != 0 &&
 	    errno == EWOULDBLOCK;
-	fd_close(&fd);
-	return is_locked;
 }
 
 /* Keys go only to a process of the user who owns the directory. */
 static enum answer
 ask(const struct cli *cli, struct instance *o, const struct buf *request)
 {
-	struct sockaddr_un	 address = { .sun_family = AF_UNIX };
-	struct ucred		 peer;
-	struct stat		 st;
-	socklen_t		 len = sizeof(peer);
-	enum answer		 answer = ANSWER_NONE;
-	char			 path[32];
-	int			 dir = open(o->state, O_PATH | O_CLOEXEC);
+	SCOPED_FD int dir = open(o->state, O_PATH | O_CLOEXEC);
+	struct sockaddr_un address = { .sun_family = AF_UNIX };
+	struct ucred peer;
+	struct stat st;
+	socklen_t len = sizeof(peer);
+	char path[32];
 
 	/* The directory's own path may be too long for an address. */
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", dir);
@@ -118,25 +119,22 @@ ask(const struct cli *cli, struct instance *o, const struct buf *request)
 	o->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	message_set_timeout(o->fd, SITE_STOP_MS / 1000);
 	if (directory_check_owner(cli, o->state) != 0)
-		answer = ANSWER_FOREIGN;
-	else if (connect(o->fd, (struct sockaddr *)&address,
-	    sizeof(address)) != 0)
-		answer = ANSWER_NONE;
-	else if (getsockopt(o->fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 ||
+		return ANSWER_FOREIGN;
+	if (connect(o->fd, (struct sockaddr *)&address, sizeof(address)) != 0)
+		return ANSWER_NONE;
+	if (getsockopt(o->fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 ||
 	    fstat(dir, &st) != 0 || peer.uid != st.st_uid ||
 	    directory_check_owner(cli, path) != 0) {
 		cli_fail(cli, "stop that process. " SITE_OTHER_STATE,
 		    "another user's process listens in %s; nothing was sent",
 		    o->state);
-		answer = ANSWER_FOREIGN;
-	} else if (message_send(o->fd, request) &&
-	    message_receive(o->fd, &o->reply)) {
-		/* A keeper outside our PID namespace has the number 0. */
-		o->shares_fate = o->is_final && peer.pid != 0;
-		answer = ANSWER_GIVEN;
+		return ANSWER_FOREIGN;
 	}
-	fd_close(&dir);
-	return answer;
+	if (!message_send(o->fd, request) || !message_receive(o->fd, &o->reply))
+		return ANSWER_NONE;
+	/* A keeper outside our PID namespace has the number 0. */
+	o->shares_fate = o->is_final && peer.pid != 0;
+	return ANSWER_GIVEN;
 }
 
 /* Whoever kills the command's process tree must not find the keeper. */
@@ -173,7 +171,7 @@ become_keeper(const char *state, int ready_fd)
 	(void)sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 	for (char **from = environ; *from != NULL; from++)
-		for (size_t i = 0; i < sizeof(kept) / sizeof(*kept); i++)
+		for (size_t i = 0; i < countof(kept); i++)
 			if (strncmp(*from, kept[i], strlen(kept[i])) == 0)
 				*to++ = *from;
 	*to = NULL;
@@ -216,9 +214,10 @@ accept_reply(struct instance *o)
 
 	if (said != NULL)
 		(void)fputs(said, stderr);
+	if (text_is_same(status, "2"))
+		return EXIT_CODE_USAGE;
 	if (!text_is_same(status, "0"))
-		return text_is_same(status, "2") ? EXIT_CODE_USAGE :
-		    EXIT_CODE_FAILED;
+		return EXIT_CODE_FAILED;
 	o->origin = message_get(&o->reply, "origin");
 	o->key = message_get(&o->reply, "key");
 	o->vendors = message_get(&o->reply, "vendors");
@@ -253,11 +252,13 @@ refuse_holder(const struct cli *cli, const struct instance *o,
 	} else if (answer == ANSWER_NONE && !w->has_answered &&
 	    instance_is_running(o->state))
 		holder = lock_owner_find(o->state, host);
-	if (holder == LOCK_OWNER_HERE || !mono_is_set(w->since))
-		w->since = holder == LOCK_OWNER_HERE ? (struct mono){ 0 } :
-		    mono_now();
-	if (holder == LOCK_OWNER_HERE ||
-	    mono_diff_ms(mono_now(), w->since) < FOREIGN_MS)
+	if (holder == LOCK_OWNER_HERE) {
+		w->since = (struct mono){};
+		return 0;
+	}
+	if (!mono_is_set(w->since))
+		w->since = mono_now();
+	if (mono_diff_ms(mono_now(), w->since) < FOREIGN_MS)
 		return 0;
 	if (holder == LOCK_OWNER_ELSEWHERE)
 		return lock_owner_refuse_host(cli, o->state, host);
@@ -268,11 +269,10 @@ refuse_holder(const struct cli *cli, const struct instance *o,
 static int
 reach(const struct cli *cli, struct instance *o, const struct buf *request)
 {
-	const struct mono	 began = mono_now();
-	const char		*why;
-	enum answer		 answer;
-	struct watch		 watch = { .has_answered = false };
-	bool			 is_said = false;
+	const struct mono began = mono_now();
+	enum answer answer;
+	struct watch watch = {};
+	bool is_said = false;
 
 	if (!instance_is_running(o->state) && o->shared[0] == '\0' &&
 	    o->keeper_of == NULL && needs_directory(cli, o->state) != 0)
@@ -282,8 +282,12 @@ reach(const struct cli *cli, struct instance *o, const struct buf *request)
 		    message_get(&o->reply, "status")))
 			return accept_reply(o);
 		fd_close(&o->fd);
-		why = answer == ANSWER_GIVEN ? message_get(&o->reply, "said") :
-		    "another payonce is starting or stopping there";
+
+		const char *why = "another payonce is starting or stopping "
+		    "there";
+
+		if (answer == ANSWER_GIVEN)
+			why = message_get(&o->reply, "said");
 		if (refuse_holder(cli, o, answer, &watch) != 0 ||
 		    (o->is_final && wait_is_interrupted()))
 			break;
@@ -327,18 +331,19 @@ static int
 reach_guest(const struct cli *cli, struct instance *o,
     const struct buf *request)
 {
-	struct instance	 shared = { .state = o->shared, .fd = -1 };
-	struct buf	 visit;
-	char		 state[PATH_MAX];
-	int		 rc;
+	struct instance shared = { .state = o->shared, .fd = -1 };
+	SCOPED_BUF struct buf visit = { .max = MESSAGE_MAX };
+	char state[PATH_MAX];
+	int rc = request_make(cli, &shared, &visit);
 
-	buf_init(&visit, MESSAGE_MAX);
-	if ((rc = request_make(cli, &shared, &visit)) == 0 &&
-	    (rc = reach(cli, &shared, &visit)) == 0)
-		rc = guest_split(o->state, state, o->guest) ?
-		    reach_as_buyer(cli, o, request) : EXIT_CODE_FAILED;
-	message_done(&visit);
-	message_done(&shared.reply);
+	if (rc != 0)
+		return rc;
+	rc = reach(cli, &shared, &visit);
+	if (rc == 0 && !guest_split(o->state, state, o->guest))
+		rc = EXIT_CODE_FAILED;
+	if (rc == 0)
+		rc = reach_as_buyer(cli, o, request);
+	buf_done(&shared.reply);
 	fd_close(&shared.fd);
 	return rc;
 }
@@ -346,16 +351,17 @@ reach_guest(const struct cli *cli, struct instance *o,
 int
 instance_join(struct cli *cli, struct instance *o, enum instance_role role)
 {
-	struct buf	 request;
-	int		 rc;
+	SCOPED_BUF struct buf request = { .max = MESSAGE_MAX };
+	int rc;
 
 	o->role = role;
 	o->fd = -1;
-	if ((rc = needs_proc(cli)) != 0 || (role >= INSTANCE_RUN &&
-	    !o->only_replays && (rc = needs_timer(cli)) != 0))
-		return rc;
+	if (needs_proc(cli) != 0)
+		return EXIT_CODE_FAILED;
+	if (role >= INSTANCE_RUN && !o->only_replays && needs_timer(cli) != 0)
+		return EXIT_CODE_FAILED;
 	if (role >= INSTANCE_RUN && (rc = choose_state(cli, o,
-	    o->provider != NULL ? o->provider : INSTANCE_RUNS)) != 0)
+	    text_or(o->provider, INSTANCE_RUNS))) != 0)
 		return rc;
 	if (o->shared[0] == '\0')
 		(void)guest_split(o->state, o->shared, o->guest);
@@ -363,14 +369,14 @@ instance_join(struct cli *cli, struct instance *o, enum instance_role role)
 		return cli_usage(cli, "%s is the state of a batch; name %s",
 		    o->state, o->shared);
 	(void)snprintf(o->conf, sizeof(o->conf), "%s/payonce.conf", o->state);
-	buf_init(&request, MESSAGE_MAX);
-	if ((rc = request_make(cli, o, &request)) == 0)
-		rc = o->shared[0] != '\0' ? reach_guest(cli, o, &request) :
-		    reach_as_buyer(cli, o, &request);
-	message_done(&request);
+	rc = request_make(cli, o, &request);
+	if (rc == 0 && o->shared[0] != '\0')
+		rc = reach_guest(cli, o, &request);
+	else if (rc == 0)
+		rc = reach_as_buyer(cli, o, &request);
 	if (rc != 0) {
 		fd_close(&o->fd);
-		message_done(&o->reply);
+		buf_done(&o->reply);
 	}
 	return rc;
 }
@@ -383,7 +389,7 @@ instance_find_holder(const struct buf *reply, const char *vendor,
 
 	(void)snprintf(ret, HOLDER_SIZE, MESSAGE_HOLDER "%s", vendor);
 	holder = message_get(reply, ret);
-	(void)strlcpy(ret, holder != NULL ? holder : "", HOLDER_SIZE);
+	(void)strlcpy(ret, text_or_empty(holder), HOLDER_SIZE);
 	return holder != NULL;
 }
 
@@ -391,27 +397,30 @@ enum late_result
 instance_add_key(const struct instance *o, const struct late_key *key,
     char ret_holder[HOLDER_SIZE])
 {
-	enum late_result	 result = LATE_FAILED;
-	struct buf		 m;
-	const char		*said = NULL;
+	SCOPED_BUF struct buf m = { .max = MESSAGE_MAX };
 
-	buf_init(&m, MESSAGE_MAX);
-	if (request_make_late(o, key, &m) && message_send(o->fd, &m) &&
-	    message_receive(o->fd, &m))
-		said = message_get(&m, "said");
-	if (said != NULL &&
-	    !text_is_same(message_get(&m, "status"), MESSAGE_WAIT)) {
-		(void)fputs(said, stderr);
-		(void)instance_find_holder(&m, key->sdk->vendor, ret_holder);
-		result = !text_is_same(message_get(&m, "status"), "0") ?
-		    LATE_REFUSED : text_is_same(message_get(&m, "vendors"),
-		    "") ? LATE_TAKEN : LATE_STORED;
-	} else if (said != NULL && said[0] != '\0') {
+	if (!request_make_late(o, key, &m) || !message_send(o->fd, &m) ||
+	    !message_receive(o->fd, &m))
+		return LATE_FAILED;
+
+	const char *said = message_get(&m, "said");
+	const char *status = message_get(&m, "status");
+
+	if (said == NULL)
+		return LATE_FAILED;
+	if (text_is_same(status, MESSAGE_WAIT)) {
+		if (said[0] == '\0')
+			return LATE_FAILED;
 		(void)strlcpy(ret_holder, said, HOLDER_SIZE);
-		result = LATE_BUSY;
+		return LATE_BUSY;
 	}
-	message_done(&m);
-	return result;
+	(void)fputs(said, stderr);
+	(void)instance_find_holder(&m, key->sdk->vendor, ret_holder);
+	if (!text_is_same(status, "0"))
+		return LATE_REFUSED;
+	if (text_is_same(message_get(&m, "vendors"), ""))
+		return LATE_TAKEN;
+	return LATE_STORED;
 }
 
 /* Unlike message_receive(), this returns when a signal comes. */
@@ -431,9 +440,8 @@ await_dismissal(const struct instance *o, struct buf *m)
 static void
 await_stop(struct instance *o, struct buf *m)
 {
-	struct pollfd	 keeper = { o->fd, POLLIN, 0 };
-	const int	 tolerated = wait_count_signals() > 1 ?
-			    wait_count_signals() : 1;
+	struct pollfd keeper = { o->fd, POLLIN, 0 };
+	const int tolerated = MAX(wait_count_signals(), 1);
 
 	while (message_receive(o->fd, m) && message_get(m, "vendors") != NULL)
 		continue;
@@ -453,25 +461,23 @@ await_stop(struct instance *o, struct buf *m)
 void
 instance_leave(struct instance *o)
 {
-	struct buf	 request;
+	SCOPED_BUF struct buf request = { .max = MESSAGE_MAX };
 
 	if (!o->is_joined)
 		return;
 	o->is_joined = false;
 	(void)fflush(stdout);
-	buf_init(&request, MESSAGE_MAX);
+	message_add(&request, "version", PACKAGE_VERSION);
+	message_add_flag(&request, "leaves_jobs", o->leaves_jobs);
+	message_add_flag(&request, "is_final", o->shares_fate);
 	if ((o->role != INSTANCE_VERB || o->keeper_of != NULL) &&
-	    message_add(&request, "version", PACKAGE_VERSION) &&
-	    message_add(&request, "leaves_jobs", o->leaves_jobs ? "" : NULL) &&
-	    message_add(&request, "is_final", o->shares_fate ? "" : NULL) &&
 	    message_send(o->fd, &request)) {
 		if (o->shares_fate)
 			await_stop(o, &request);
 		else
 			await_dismissal(o, &request);
 	}
-	message_done(&request);
-	message_done(&o->reply);
+	buf_done(&o->reply);
 	fd_close(&o->fd);
 }
 

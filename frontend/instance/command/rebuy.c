@@ -10,15 +10,17 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <termios.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
-#include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
@@ -53,15 +55,17 @@ agree(struct rebuy *r, const char *by, const char *below, const char *per_day)
 void
 rebuy_read(struct rebuy *ret)
 {
-	struct instance	 file = { .state = NULL };
-	char		*text = NULL, *rest, *lines[4];
+	struct instance file = {};
+	SCOPED_TEXT char *text = NULL;
 
-	*ret = (struct rebuy){ .is_known = false };
+	*ret = (struct rebuy){};
 	if (!instance_default_state(&file, FILE_NAME) ||
 	    fd_read_file(file.state, FILE_MAX, &text, NULL) != 0)
 		return;
-	rest = text;
-	for (size_t i = 0; i < sizeof(lines) / sizeof(*lines); i++)
+
+	char *rest = text, *lines[4];
+
+	for (size_t i = 0; i < countof(lines); i++)
 		lines[i] = strsep(&rest, "\n");
 	if (text_is_same(lines[0], "yes") && lines[3] != NULL &&
 	    strcspn(lines[1], "'\\") > 0 && is_amount(lines[2]) &&
@@ -69,7 +73,6 @@ rebuy_read(struct rebuy *ret)
 		agree(ret, lines[1], lines[2], lines[3]);
 	else
 		ret->is_known = text_is_same(lines[0], "no");
-	mem_free(text);
 }
 
 static int
@@ -114,16 +117,14 @@ today(char ret[DAY_SIZE])
 static bool
 was_unanswered_today(void)
 {
-	struct instance	 file = { .state = NULL };
-	char		*text = NULL, day[DAY_SIZE];
-	bool		 is_today;
+	struct instance file = {};
+	SCOPED_TEXT char *text = NULL;
+	char day[DAY_SIZE];
 
 	if (!instance_default_state(&file, SILENCE_NAME) ||
 	    fd_read_file(file.state, FILE_MAX, &text, NULL) != 0)
 		return false;
-	is_today = strcmp(text, today(day)) == 0;
-	mem_free(text);
-	return is_today;
+	return strcmp(text, today(day)) == 0;
 }
 
 /* Earlier releases leave the marker empty. */
@@ -148,7 +149,7 @@ may_ask(const struct cli *cli, const struct instance *o)
 	    (o->role == INSTANCE_BATCH || isatty(STDERR_FILENO) == 1) &&
 	    (foreground == -1 || foreground == getpgrp()) &&
 	    instance_default_state(&file, FILE_NAME) &&
-	    !is_of_earlier_release(o->shared[0] != '\0' ? o->shared : o->state);
+	    !is_of_earlier_release(text_filled_or(o->shared, o->state));
 }
 
 /* It reads one line, since what follows belongs to the program. */
@@ -221,27 +222,28 @@ rebuy_ask(const struct cli *cli, const struct instance *o, struct rebuy *ret)
 static void
 print_json(const struct rebuy *r)
 {
-	(void)printf("{\"decision\":%s", !r->is_known ? "null" : r->is_yes ?
-	    "\"yes\"" : "\"no\"");
-	if (r->is_yes) {
-		(void)printf(",\"below\":\"%s\",\"per_day\":\"%s\",\"by\":",
-		    r->below, r->per_day);
+	if (!r->is_known) {
+		(void)puts("{\"decision\":null}");
+	} else if (!r->is_yes) {
+		(void)puts("{\"decision\":\"no\"}");
+	} else {
+		(void)printf("{\"decision\":\"yes\",\"below\":\"%s\","
+		    "\"per_day\":\"%s\",\"by\":", r->below, r->per_day);
 		json_put_text(r->by);
+		(void)puts("}");
 	}
-	(void)puts("}");
 }
 
 static void
 print(const struct rebuy *r)
 {
-	char	*by = term_clean(r->by);
+	SCOPED_TEXT char *by = term_clean(r->by);
 
 	if (r->is_yes)
 		(void)printf("A lost call is bought again if it is expected to "
 		    "cost less than $%s, for at most\n$%s a day; %s decided "
 		    "so.  This may pay twice.  To end that:\n"
-		    "    payonce rebuy no\n", r->below, r->per_day,
-		    by != NULL ? by : "");
+		    "    payonce rebuy no\n", r->below, r->per_day, by);
 	else
 		(void)printf("%s: a lost call waits for your decision, and a "
 		    "program's\nretries of it fail.  To buy cheap ones again, "
@@ -249,26 +251,25 @@ print(const struct rebuy *r)
 		    RESEND_BELOW " --per-day " RESEND_PER_DAY "\n",
 		    r->is_known ? "You decided against it" :
 		    "Nothing is decided");
-	mem_free(by);
 }
 
 int
 cmd_rebuy(struct cli *cli, int argc, char **argv)
 {
-	const char		*below = NULL, *per_day = NULL;
-	const struct opt	 opts[] = {
+	const char *below = NULL, *per_day = NULL;
+	const struct opt opts[] = {
 		OPT("below", "USD", &below, "a call's expected cost must be "
 		    "less (default: " RESEND_BELOW ")"),
 		OPT("per-day", "USD", &per_day, "the most that is bought again "
 		    "in a day (default: " RESEND_PER_DAY ")") };
-	struct rebuy		 old, r = { .is_known = true };
-	bool			 is_yes;
-	int			 rc;
+	const int n = opts_parse(cli, argc, argv, opts, countof(opts), 0, 1);
+	const bool is_yes = n == 1 && strcmp(argv[0], "yes") == 0;
+	struct rebuy old, r = { .is_known = true };
+	int rc;
 
-	if ((rc = opts_parse(cli, argc, argv, opts, 2, 0, 1)) < 0)
-		return opts_status(rc);
-	is_yes = rc == 1 && strcmp(argv[0], "yes") == 0;
-	if (rc == 1 && !is_yes && strcmp(argv[0], "no") != 0)
+	if (n < 0)
+		return opts_status(n);
+	if (n == 1 && !is_yes && strcmp(argv[0], "no") != 0)
 		return cli_usage(cli, "the decision is yes or no");
 	if (!is_yes && (below != NULL || per_day != NULL))
 		return cli_usage(cli, "--below and --per-day go with yes");
@@ -282,10 +283,13 @@ cmd_rebuy(struct cli *cli, int argc, char **argv)
 		    "USD such as 0.10");
 	if (is_yes)
 		agree(&r, cli_who(), below, per_day);
-	if (rc == 0)
+	if (n == 0)
 		r = old;
 	else if ((rc = save(cli, &r)) != 0)
 		return rc;
-	(cli->is_json ? print_json : print)(&r);
+	if (cli->is_json)
+		print_json(&r);
+	else
+		print(&r);
 	return 0;
 }

@@ -22,12 +22,13 @@
 #include "frontend/lib/vendors/models.h"
 #include "frontend/lib/vendors/sdks.h"
 #include "conf/conf.h"
-#include "common/err.h"
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "provider/price/pricelist.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "provider/protected_host.h"
 
 static int
@@ -71,18 +72,17 @@ add_file(const struct cli *cli, struct buf *m, const char *name,
 static bool
 add_gateway_decision(const struct instance *o, struct buf *m)
 {
-	char		 path[SITE_PATH_MAX], *decision;
-	bool		 is_added;
+	char path[SITE_PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/decision.conf", o->state);
 	if (o->asks_nothing || isatty(STDIN_FILENO) != 1 ||
 	    access(path, F_OK) == 0)
 		return true;
-	decision = input_offer_decision();
-	is_added = message_add(m, "decision", decision != NULL ? decision :
-	    "# no standing decision\n");
-	mem_free(decision);
-	return is_added;
+
+	SCOPED_TEXT char *decision = input_offer_decision();
+
+	return message_add(m, "decision",
+	    text_or(decision, "# no standing decision\n"));
 }
 
 /* A run applies the remembered decision itself, to its own attempt. */
@@ -98,74 +98,72 @@ add_decision(const struct cli *cli, const struct instance *o, struct buf *m)
 	if (o->role == INSTANCE_GATEWAY)
 		return add_gateway_decision(o, m);
 	rebuy_ask(cli, o, &r);
-	return o->role != INSTANCE_BATCH || !r.is_yes || (buf_printf(m,
-	    "remembered=unknown { by = '%s'  below = %s  per_day = %s  price = "
-	    "expected }", r.by, r.below, r.per_day) == 0 &&
-	    buf_putc(m, '\0') == 0);
+	if (o->role != INSTANCE_BATCH || !r.is_yes)
+		return true;
+
+	SCOPED_TEXT char *section = mem_printf("unknown { by = '%s'  "
+	    "below = %s  per_day = %s  price = expected }", r.by, r.below,
+	    r.per_day);
+
+	return message_add(m, "remembered", section);
 }
 
 /* Without a text, the remembered settings apply.  The keeper reports errors. */
 struct conf *
 instance_load_conf(const struct instance *o, const char *settings)
 {
-	struct conf	*conf;
-	char		 path[SITE_PATH_MAX], *old = NULL;
+	SCOPED_TEXT char *old = NULL;
+	char path[SITE_PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/settings.conf", o->state);
 	/* This copy is taken as it was stored, as the keeper takes it. */
 	if (settings == NULL &&
 	    fd_read_file(path, SETTINGS_FILE_MAX, &old, NULL) == 0)
 		settings = old;
-	conf = models_parse_conf(settings != NULL ? settings : "");
-	mem_free(old);
-	return conf;
+	return models_parse_conf(text_or_empty(settings));
 }
 
 /* A URL that is not plain is left as it is, for the keeper to refuse. */
-static bool
+static void
 add_vendor(struct buf *m, const struct sdk *s, const char *key,
     const char *value)
 {
-	const char	*url = value != NULL ? value : "";
-	const char	*path = value != NULL ? s->path : "";
-	size_t		 len = strlen(url);
+	const char *url = text_or_empty(value);
+	const char *path = text_if(value != NULL, s->path);
+	size_t len = strlen(url);
 
 	while (len > 1 && url[len - 1] == '/')
 		len--;
 	if (len >= strlen(path) &&
 	    strncmp(url + len - strlen(path), path, strlen(path)) == 0)
 		len -= strlen(path);
-	return buf_printf(m, "vendor=%s\x1f%s\x1f%.*s%s", s->vendor, key,
-	    (int)len, url, path) == 0 && buf_putc(m, '\0') == 0;
+	buf_printf(m, "vendor=%s\x1f%s\x1f%.*s%s", s->vendor, key, (int)len,
+	    url, path);
+	buf_putc(m, '\0');
 }
 
 /* The settings may refer to variables, as ${NAME}. */
-static bool
+static void
 add_environment(struct buf *m)
 {
-	const char	*key;
-	bool		 is_added = true;
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++) {
+		const char *key = sdk_variable(s->keys);
 
-	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
-		if ((key = sdk_variable(s->keys)) != NULL)
-			is_added &= add_vendor(m, s, getenv(key),
-			    sdk_value(s->urls));
+		if (key != NULL)
+			add_vendor(m, s, getenv(key), sdk_value(s->urls));
+	}
 	for (char **v = environ; *v != NULL; v++)
-		is_added &= message_add(m, "env", *v);
-	return is_added;
+		message_add(m, "env", *v);
 }
 
 /* A replay adopts nothing, so it needs these accounts from the start. */
-static bool
+static void
 add_protected(const struct instance *o, struct buf *m)
 {
-	bool	 is_added = true;
-
 	for (const struct protected_host *h = o->protected_hosts;
 	    o->only_replays && h->origin[0] != '\0'; h++)
-		is_added &= add_vendor(m, &(struct sdk){ .vendor = h->account,
-		    .path = "" }, PROTECTED_NO_KEY, h->origin);
-	return is_added;
+		add_vendor(m, &(struct sdk){ .vendor = h->account, .path = "" },
+		    PROTECTED_NO_KEY, h->origin);
 }
 
 /* The settings were parsed from memory, so their file's name is put back. */
@@ -180,8 +178,7 @@ print_warnings(const struct cli *cli, const struct instance *o,
 		line = slice_line(&rest);
 		if (strncmp(line.at, conf->path, skip) == 0)
 			cli_fail(cli, NULL, "warning: %s%.*s",
-			    o->settings != NULL ? o->settings :
-			    "the remembered --settings",
+			    text_or(o->settings, "the remembered --settings"),
 			    (int)(line.len - skip), line.at + skip);
 	}
 }
@@ -191,14 +188,14 @@ static void
 learn_variables(const struct cli *cli, const struct instance *o,
     const struct buf *m)
 {
-	struct conf	*conf = instance_load_conf(o, message_get(m,
-			    "settings"));
+	SCOPED(conf_free) struct conf *conf = instance_load_conf(o,
+	    message_get(m, "settings"));
 
-	if (conf != NULL)
-		sdks_add(conf);
-	if (conf != NULL && o->keeper_of == NULL)
+	if (conf == NULL)
+		return;
+	sdks_add(conf);
+	if (o->keeper_of == NULL)
 		print_warnings(cli, o, conf);
-	conf_free(&conf);
 }
 
 /* Advice may add a line to that file, unless it is a pipe or /dev/null. */
@@ -217,73 +214,92 @@ add_settings_path(const struct instance *o, struct buf *m)
 static bool
 add_prices(const struct cli *cli, const struct instance *o, struct buf *m)
 {
-	char	*text;
-	bool	 is_added;
-
 	if (o->only_cancels || o->only_replays)
 		return true;
-	text = pricefile_read_user(cli);
-	is_added = text != NULL && message_add(m, "prices", text);
-	mem_free(text);
-	return is_added;
+
+	SCOPED_TEXT char *text = pricefile_read_user(cli);
+
+	return text != NULL && message_add(m, "prices", text);
+}
+
+/* What every command says of itself. */
+static void
+add_identity(const struct instance *o, struct buf *m)
+{
+	const char role[] = { (char)('0' + o->role), '\0' };
+	struct instance usual = {};
+
+	message_add(m, "version", PACKAGE_VERSION);
+	message_add(m, "role", role);
+	message_add(m, "machine", lock_owner_machine());
+	if (instance_default_state(&usual, "") &&
+	    strncmp(o->state, usual.state, strlen(usual.state)) == 0)
+		message_add(m, "usual", usual.state);
+	message_add(m, "guest", o->keeper_of);
+}
+
+static void
+add_options(const struct instance *o, struct buf *m)
+{
+	message_add(m, "provider", o->provider);
+	message_add(m, "model", o->model);
+	message_add(m, "defaults", text_filled_or(o->defaults, NULL));
+	message_add(m, "host", o->host);
+	if (o->wants_text)
+		message_add(m, "wants", "text");
+	message_add_flag(m, "own_models", o->rows_name_model);
+	message_add_flag(m, "cancels", o->only_cancels);
+	message_add_flag(m, "lookups", o->has_lookups);
+	message_add_flag(m, "replays", o->only_replays);
+	message_add_flag(m, "adopts", o->role == INSTANCE_RUN);
+	message_add(m, "run", o->run);
+	message_add(m, "concurrency", o->concurrency);
+	message_add(m, "listen", o->listen);
+	if (o->role != INSTANCE_RUN)
+		message_add(m, "estimate", o->estimate);
+}
+
+/* What a command that may buy adds. */
+static bool
+add_purchase(const struct cli *cli, const struct instance *o, struct buf *m)
+{
+	add_options(o, m);
+	if (!add_file(cli, m, "key", o->key_file) ||
+	    !add_file(cli, m, "settings", o->settings) ||
+	    !add_settings_path(o, m) || !add_prices(cli, o, m))
+		return false;
+	learn_variables(cli, o, m);
+	add_environment(m);
+	add_protected(o, m);
+	if (buf_status(m) != 0 || !certificates_add(cli, m))
+		return false;
+	if (o->provider != NULL || o->role == INSTANCE_RUN ||
+	    message_get(m, "vendor") != NULL)
+		return add_decision(cli, o, m);
+	cli_fail(cli, NULL, VENDORS_NONE);
+	return false;
 }
 
 int
 request_make(const struct cli *cli, const struct instance *o, struct buf *ret)
 {
-	const char	 role[] = { (char)('0' + o->role), '\0' };
-	const int	 rc = check_options(cli, o);
-	struct instance	 usual = { .state = NULL };
+	const int rc = check_options(cli, o);
 
 	if (rc != 0)
 		return rc;
-	if (!message_add(ret, "version", PACKAGE_VERSION) ||
-	    !message_add(ret, "role", role) ||
-	    !message_add(ret, "machine", lock_owner_machine()) ||
-	    !message_add(ret, "usual", instance_default_state(&usual, "") &&
-	    strncmp(o->state, usual.state, strlen(usual.state)) == 0 ?
-	    usual.state : NULL) ||
-	    !message_add(ret, "guest", o->keeper_of))
+	add_identity(o, ret);
+	if (o->role >= INSTANCE_RUN && !add_purchase(cli, o, ret))
 		return EXIT_CODE_FAILED;
-	if (o->role < INSTANCE_RUN)
-		return 0;
-	if (!message_add(ret, "provider", o->provider) ||
-	    !message_add(ret, "model", o->model) ||
-	    !message_add(ret, "defaults", o->defaults[0] != '\0' ?
-	    o->defaults : NULL) ||
-	    !message_add(ret, "host", o->host) ||
-	    !message_add(ret, "wants", o->wants_text ? "text" : NULL) ||
-	    !message_add(ret, "own_models", o->rows_name_model ? "" : NULL) ||
-	    !message_add(ret, "cancels", o->only_cancels ? "" : NULL) ||
-	    !message_add(ret, "lookups", o->has_lookups ? "" : NULL) ||
-	    !message_add(ret, "replays", o->only_replays ? "" : NULL) ||
-	    !message_add(ret, "adopts", o->role == INSTANCE_RUN ? "" : NULL) ||
-	    !message_add(ret, "run", o->run) ||
-	    !message_add(ret, "concurrency", o->concurrency) ||
-	    !message_add(ret, "listen", o->listen) ||
-	    !message_add(ret, "estimate", o->role != INSTANCE_RUN ?
-	    o->estimate : NULL) ||
-	    !add_file(cli, ret, "key", o->key_file) ||
-	    !add_file(cli, ret, "settings", o->settings) ||
-	    !add_settings_path(o, ret) || !add_prices(cli, o, ret))
-		return EXIT_CODE_FAILED;
-	learn_variables(cli, o, ret);
-	if (!add_environment(ret) || !add_protected(o, ret) ||
-	    !certificates_add(cli, ret))
-		return EXIT_CODE_FAILED;
-	if (o->provider != NULL || o->role == INSTANCE_RUN ||
-	    message_get(ret, "vendor") != NULL)
-		return add_decision(cli, o, ret) ? 0 : EXIT_CODE_FAILED;
-	cli_fail(cli, NULL, VENDORS_NONE);
-	return EXIT_CODE_FAILED;
+	return buf_status(ret) == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
 bool
 request_make_late(const struct instance *o, const struct late_key *k,
     struct buf *ret)
 {
-	return message_add(ret, "adopted_at", k->origin) &&
-	    message_add(ret, "run", o->run) &&
-	    message_add(ret, "settings", o->settings != NULL ? "" : NULL) &&
-	    add_vendor(ret, k->sdk, k->key, k->base);
+	message_add(ret, "adopted_at", k->origin);
+	message_add(ret, "run", o->run);
+	message_add_flag(ret, "settings", o->settings != NULL);
+	add_vendor(ret, k->sdk, k->key, k->base);
+	return buf_status(ret) == 0;
 }

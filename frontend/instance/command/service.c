@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "common/fdutil.h"
-#include "common/mem.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
 #include "frontend/instance/site/site.h"
@@ -23,13 +23,12 @@
 static bool
 is_unused(const char *path)
 {
-	char		*text = NULL;
-	const bool	 is_packaged = fd_read_file(path, strlen(packaged_conf),
-			    &text, NULL) == 0 &&
-			    strcmp(text, packaged_conf) == 0;
+	SCOPED_TEXT char *text = NULL;
 
-	mem_free(text);
-	return is_packaged && access(PAYONCE_STATEDIR "/host_id", F_OK) != 0 &&
+	if (fd_read_file(path, strlen(packaged_conf), &text, NULL) != 0 ||
+	    strcmp(text, packaged_conf) != 0)
+		return false;
+	return access(PAYONCE_STATEDIR "/host_id", F_OK) != 0 &&
 	    errno == ENOENT;
 }
 
@@ -85,21 +84,22 @@ service_has_denied(const struct cli *cli)
 bool
 service_denies_console(struct cli *cli)
 {
-	struct instance	 runs = { .state = NULL };
-	struct conf	*conf;
-	bool		 denies;
+	struct instance runs = {};
 
 	if (opts_find("help") != NULL || !passes_instance(cli, &runs))
 		return false;
-	if ((conf = db_conf(cli, "correct the file", "give -c FILE")) == NULL)
+
+	SCOPED(conf_free) struct conf *conf = db_conf(cli, "correct the file",
+	    "give -c FILE");
+
+	if (conf == NULL)
 		return true;
-	if ((denies = is_denied(conf->secrets_dir, X_OK))) {
-		cli_fail(cli, "run it as root, or as the user of payonced",
-		    "%s: %s", conf->secrets_dir, strerror(EACCES));
-		service_advise_state(cli);
-	}
-	conf_free(&conf);
-	return denies;
+	if (!is_denied(conf->secrets_dir, X_OK))
+		return false;
+	cli_fail(cli, "run it as root, or as the user of payonced", "%s: %s",
+	    conf->secrets_dir, strerror(EACCES));
+	service_advise_state(cli);
+	return true;
 }
 
 bool

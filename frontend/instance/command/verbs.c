@@ -6,13 +6,16 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/command/service.h"
 #include "frontend/instance/instance.h"
@@ -71,7 +74,7 @@ may_visit(const struct verb *verb)
 	    "purge", "reconcile", "release", "resolve", "retry", "show",
 	    "status", "trace", "watch", "models", "prices" };
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		if (strcmp(verb->name, names[i]) == 0)
 			return true;
 	return false;
@@ -112,18 +115,20 @@ reports_others(const struct verb *verb)
 static int
 use_state(struct cli *cli)
 {
-	const char	*state = opts_find("state") != NULL ?
-			    opts_value("state") : visited.state;
-	char		*quoted;
+	const char *state = visited.state;
 
+	if (opts_find("state") != NULL)
+		state = opts_value("state");
 	if (state != NULL && (cli->conf_path != NULL || cli->conninfo != NULL))
 		return cli_usage(cli, "--state names a database; leave out -c "
 		    "and -d");
 	is_named = state != NULL;
-	if ((visited.state = state) != NULL) {
-		if ((quoted = words_quote(state)) != NULL)
+	visited.state = state;
+	if (state != NULL) {
+		SCOPED_TEXT char *quoted = words_quote(state);
+
+		if (quoted != NULL)
 			cli->command = mem_printf("payonce --state %s", quoted);
-		mem_free(quoted);
 	} else if (cli->conninfo != NULL)
 		return 0;
 	else if (cli->conf_path != NULL || instance_is_shadowed()) {
@@ -136,9 +141,10 @@ use_state(struct cli *cli)
 	    (has_file(visited.state, SITE_MARKER) ||
 	    (may_be_new = reports_others(cli->verb))))
 		cli->command = mem_strdup("payonce");
-	if (cli->command != NULL)
-		cli->locate = locate;
-	return cli->command != NULL ? instance_select_batch(cli, &visited) : 0;
+	if (cli->command == NULL)
+		return 0;
+	cli->locate = locate;
+	return instance_select_batch(cli, &visited);
 }
 
 int
@@ -146,8 +152,9 @@ instance_offer(struct cli *cli, const char *state)
 {
 	visited.state = state;
 	opts_line.use_state = may_visit(cli->verb) ? use_state : NULL;
-	return may_visit(cli->verb) || state == NULL ? 0 :
-	    cli_usage(cli, "--state cannot precede this verb");
+	if (state != NULL && !may_visit(cli->verb))
+		return cli_usage(cli, "--state cannot precede this verb");
+	return 0;
 }
 
 const char *
@@ -166,9 +173,10 @@ bool
 instance_allow_new(struct cli *cli, bool may_create)
 {
 	may_be_new = may_create;
-	if (may_create && cli->locate == NULL && visited.state != NULL &&
-	    (cli->command = mem_strdup("payonce")) != NULL)
+	if (may_create && cli->locate == NULL && visited.state != NULL) {
+		cli->command = mem_strdup("payonce");
 		cli->locate = locate;
+	}
 	return visited.state != NULL;
 }
 
@@ -184,12 +192,14 @@ instance_withdraw(struct cli *cli)
 const char *
 instance_site_of(const char *guest)
 {
-	static char	 path[SITE_PATH_MAX];
-	const char	*top = visited.guest[0] != '\0' ? visited.shared :
-			    visited.state;
+	static char path[SITE_PATH_MAX];
+	const char *top = visited.guest[0] != '\0' ? visited.shared :
+	    visited.state;
 
-	if (!visited.is_joined || guest == NULL)
-		return visited.is_joined ? top : NULL;
+	if (!visited.is_joined)
+		return NULL;
+	if (guest == NULL)
+		return top;
 	(void)snprintf(path, sizeof(path), "%s/" GUESTS "/%s", top, guest);
 	return path;
 }
@@ -235,21 +245,24 @@ instance_serve_cancel(struct cli *cli, const char *guest, const char *provider,
 void
 instance_warn_idle(struct cli *cli)
 {
-	const char	*guest = visited.guest;
-	struct instance	 site;
-	PGresult	*res;
-	bool		 is_idle = false;
+	const char *guest = visited.guest;
+	struct instance site;
+	bool is_idle = false;
 
-	if (!visited.is_joined || (res = db_query(cli, "SELECT DISTINCT "
+	if (!visited.is_joined)
+		return;
+
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT DISTINCT "
 	    "payonce.guest_of(kind) AS guest FROM payonce.count_open() WHERE "
 	    "pending + scheduled + running + submitted > 0 AND $1 IN ('', "
-	    "payonce.guest_of(kind))", 1, &guest)) == NULL)
+	    "payonce.guest_of(kind))", 1, &guest);
+
+	if (res == NULL)
 		return;
 	for (int i = 0; !is_idle && i < PQntuples(res); i++) {
 		look_at_site(db_text(res, i, "guest"), &site);
 		is_idle = !site.is_serving && !site.is_draining;
 	}
-	PQclear(res);
 	(void)fflush(stdout);
 	if (is_idle || db_count(cli, "SELECT FROM payonce.generation_task t, "
 	    "payonce.stopped_work() s WHERE status IN ('PENDING', 'RUNNING', "
@@ -277,7 +290,7 @@ catch_signals(void)
 static void
 stop_gateway(struct cli *cli, struct instance *o)
 {
-	PGresult	*res = NULL;
+	SCOPED_ROWS PGresult *res = NULL;
 
 	cli->conf_path = o->conf;
 	if (instance_stop_buying(cli, o) == 0 && db_open(cli) == 0)
@@ -292,7 +305,6 @@ stop_gateway(struct cli *cli, struct instance *o)
 		else
 			cli_fail(cli, "run this command again, which buys "
 			    "nothing twice", "%s", db_text(res, i, "advice"));
-	PQclear(res);
 	db_close(cli);
 	cli->conf_path = NULL;
 }
@@ -341,10 +353,12 @@ instance_console(struct cli *cli, int argc)
 int
 instance_serve(struct cli *cli, struct instance *o)
 {
-	char	 dir[PATH_MAX], *conf;
-	int	 rc = o->state != NULL ? instance_select_batch(cli, o) : 0;
+	char dir[PATH_MAX];
+	int rc;
 
-	if (rc != 0 || (rc = instance_join(cli, o, INSTANCE_GATEWAY)) != 0)
+	if (o->state != NULL && (rc = instance_select_batch(cli, o)) != 0)
+		return rc;
+	if ((rc = instance_join(cli, o, INSTANCE_GATEWAY)) != 0)
 		return rc;
 	if ((rc = instance_resume_all(cli, o)) != 0) {
 		instance_leave(o);
@@ -359,33 +373,33 @@ instance_serve(struct cli *cli, struct instance *o)
 		(void)fprintf(stderr, "listen  %s, without TLS; every client "
 		    "needs the key\n", o->listen);
 	(void)snprintf(o->conf, sizeof(o->conf), "%s/payonce.conf", dir);
-	conf = words_quote(o->conf);
+
+	SCOPED_TEXT char *conf = words_quote(o->conf);
+
 	(void)printf("ready\n\nconsole  %s\n", o->console);
 	if (o->guest[0] == '\0')
 		(void)printf("gateway  %s/  (GET / lists the routes)\n"
 		    "         clients use the API key in %s/gateway.key\n",
 		    o->origin, dir);
-	(void)printf("command  export PAYONCE_CONF=%s\n", conf != NULL ? conf :
-	    o->conf);
-	mem_free(conf);
+	(void)printf("command  export PAYONCE_CONF=%s\n",
+	    text_or(conf, o->conf));
 	return stay(cli, o);
 }
 
 int
 instance_gateway(struct cli *cli, int argc, char **argv)
 {
-	struct instance		 o = { .provider = NULL };
-	const struct opt	 opts[] = {
+	struct instance o = {};
+	const struct opt opts[] = {
 		OPT("real-money", "PROVIDER", &o.provider, NULL, OPT_OPTIONAL),
 		OPT("state", "DIR", &o.state, "holds the recorded calls"),
 		OPT("model", "M", &o.model, NULL),
 		OPT("listen", "ADDRESS", &o.listen, NULL), INSTANCE_OPTIONS(o)
 	};
-	int			 rc;
+	int rc;
 
 	opts_line.use_state = NULL;
-	if ((rc = opts_parse(cli, argc, argv, opts, sizeof(opts) /
-	    sizeof(opts[0]), 0, 0)) < 0)
+	if ((rc = opts_parse(cli, argc, argv, opts, countof(opts), 0, 0)) < 0)
 		return opts_status(rc);
 	if (o.provider == NULL || strpbrk(o.provider, "/.") != NULL)
 		return cli_usage(cli, "--real-money takes a provider's name");

@@ -8,7 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/keeper/conf_plan.h"
 #include "frontend/instance/message.h"
@@ -42,14 +44,19 @@ static int
 put_header(const struct conf_plan *p, const struct sdk *s, size_t n,
     struct buf *list)
 {
-	const char	*variable = s->custom_headers;
-	const char	*value = variable == NULL ? NULL :
-			    find_header(getenv(variable), s->headers[n]);
-	size_t		 len = value != NULL ? strcspn(value, "\n") : 0;
+	const char *variable = s->custom_headers;
+	const char *value = NULL;
+	size_t len = 0;
 
-	if (value == NULL && (variable = s->accounts[n]) != NULL &&
-	    (value = getenv(variable)) != NULL)
+	if (variable != NULL)
+		value = find_header(getenv(variable), s->headers[n]);
+	if (value != NULL) {
+		len = strcspn(value, "\n");
+	} else if (s->accounts[n] != NULL) {
+		variable = s->accounts[n];
+		value = text_or_empty(getenv(variable));
 		len = strlen(value);
+	}
 	while (len > 0 && strchr(BLANKS "\n", value[len - 1]) != NULL)
 		len--;
 	for (; len > 0 && strchr(BLANKS, *value) != NULL; len--)
@@ -81,21 +88,18 @@ int
 account_put_keys(const struct conf_plan *p, const struct vendor *v,
     const struct desc *d, struct buf *keys)
 {
-	const struct sdk	*s = sdks_list();
-	struct buf		 list;
-	int			 rc = 0;
+	const struct sdk *s = sdks_list();
+	SCOPED_BUF struct buf list = { .max = MESSAGE_MAX };
 
 	if (!p->is_batch && p->site->guest[0] == '\0')
 		return 0;
 	while (s->vendor != NULL && strcmp(s->vendor, v->name) != 0)
 		s++;
-	buf_init(&list, MESSAGE_MAX);
-	for (size_t n = 0; rc == 0 && s->headers[n] != NULL; n++)
-		if (!has_header(d, s->headers[n]))
-			rc = put_header(p, s, n, &list);
-	if (rc == 0 && buf_left(&list) > 0)
-		rc = buf_printf(keys, " account_header = {%s}",
-		    buf_text(&list) + 2);
-	message_done(&list);
-	return rc;
+	for (size_t n = 0; s->headers[n] != NULL; n++)
+		if (!has_header(d, s->headers[n]) &&
+		    put_header(p, s, n, &list) != 0)
+			return EXIT_CODE_FAILED;
+	if (buf_left(&list) == 0)
+		return 0;
+	return buf_printf(keys, " account_header = {%s}", buf_text(&list) + 2);
 }

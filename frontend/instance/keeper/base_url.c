@@ -7,6 +7,7 @@
 #include <netdb.h>
 #include <string.h>
 
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/keeper/conf_plan.h"
@@ -16,9 +17,11 @@
 static const char *
 rest_of_base(const struct desc_item *shipped, const char *base)
 {
-	const char	*last = strrchr(base, '/');
-	const char	*path = shipped != NULL && shipped->nvalues > 0 ?
-			    strstr(shipped->values[0], "://") : NULL;
+	if (shipped == NULL || shipped->nvalues == 0)
+		return "";
+
+	const char *last = strrchr(base, '/');
+	const char *path = strstr(shipped->values[0], "://");
 
 	if (path == NULL || strstr(path, "{var:") == NULL ||
 	    (path = strchr(path + 3, '/')) == NULL ||
@@ -27,35 +30,42 @@ rest_of_base(const struct desc_item *shipped, const char *base)
 	return path + strlen(last);
 }
 
-static int
+static bool
+is_public(const struct addrinfo *a)
+{
+	const struct sockaddr_in *v4 = (const void *)a->ai_addr;
+	const struct sockaddr_in6 *v6 = (const void *)a->ai_addr;
+
+	if (a->ai_family == AF_INET6)
+		return peer_is_public(&v6->sin6_addr, 16);
+	return peer_is_public(&v4->sin_addr, 4);
+}
+
+static void
 put_private(struct buf *list, const char *base, const char *name,
     const struct addrinfo *a)
 {
-	const struct sockaddr_in	*v4 = (const void *)a->ai_addr;
-	const struct sockaddr_in6	*v6 = (const void *)a->ai_addr;
-	const bool			 is_v6 = a->ai_family == AF_INET6;
-	char				 host[NI_MAXHOST], port[NI_MAXSERV];
+	char host[NI_MAXHOST], port[NI_MAXSERV];
 
-	if ((is_v6 ? peer_is_public(&v6->sin6_addr, 16) :
-	    peer_is_public(&v4->sin_addr, 4)) ||
-	    getnameinfo(a->ai_addr, a->ai_addrlen, host, sizeof(host), port,
-	    sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV) != 0 ||
-	    strchr(host, '%') != NULL || strcmp(host, name) == 0 ||
+	if (is_public(a) || getnameinfo(a->ai_addr, a->ai_addrlen, host,
+	    sizeof(host), port, sizeof(port),
+	    NI_NUMERICHOST | NI_NUMERICSERV) != 0)
+		return;
+	if (strchr(host, '%') != NULL || strcmp(host, name) == 0 ||
 	    (peer_is_fake(host) && peer_is_named_https(base)))
-		return 0;
-	return buf_printf(list, is_v6 ? ", '[%s]:%s'" : ", '%s:%s'", host,
-	    port);
+		return;
+	buf_printf(list, a->ai_family == AF_INET6 ? ", '[%s]:%s'" : ", '%s:%s'",
+	    host, port);
 }
 
-static int
+static void
 put_addresses(struct buf *list, const char *base)
 {
-	const struct addrinfo	 hints = { .ai_socktype = SOCK_STREAM };
-	const char		*start = strstr(base, "://") + 3;
-	const char		*port = base[4] == 's' ? "443" : "80";
-	char			 name[NI_MAXHOST], *colon;
-	struct addrinfo		*found;
-	int			 rc = 0;
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+	const char *start = strstr(base, "://") + 3;
+	const char *port = base[4] == 's' ? "443" : "80";
+	char name[NI_MAXHOST], *colon;
+	struct addrinfo *found;
 
 	(void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(start, "/"),
 	    start);
@@ -64,35 +74,30 @@ put_addresses(struct buf *list, const char *base)
 		port = colon + 1;
 	}
 	if (*name == '[' || getaddrinfo(name, port, &hints, &found) != 0)
-		return 0;
-	for (struct addrinfo *a = found; rc == 0 && a != NULL; a = a->ai_next)
-		rc = put_private(list, base, name, a);
+		return;
+	for (struct addrinfo *a = found; a != NULL; a = a->ai_next)
+		put_private(list, base, name, a);
 	freeaddrinfo(found);
-	return rc;
 }
 
 int
 base_url_put_keys(const struct conf_plan *p, const struct desc *d,
     const char *base, struct buf *keys)
 {
-	const struct desc_item	*hosts = desc_find(d, "hosts");
-	struct buf		 list;
-	int			 rc = buf_printf(keys, "base = '%s%s'", base,
-				    rest_of_base(desc_find(d, "base"), base));
+	const struct desc_item *hosts = desc_find(d, "hosts");
+	SCOPED_BUF struct buf list = { .max = 65536 };
 
-	if (rc != 0 || (hosts != NULL &&
-	    text_is_same(hosts->file, p->site->conf)))
-		return rc;
-	buf_init(&list, 65536);
-	if ((rc = put_addresses(&list, base)) == 0 && buf_left(&list) > 0) {
-		/* A list in payonce.conf replaces that of the provider file. */
-		for (size_t i = 0; rc == 0 && hosts != NULL &&
-		    i < hosts->nvalues; i++)
-			rc = buf_printf(&list, ", '%s'", hosts->values[i]);
-		if (rc == 0)
-			rc = buf_printf(keys, " hosts = {%s}",
-			    buf_text(&list) + 2);
-	}
-	buf_done(&list);
-	return rc;
+	buf_printf(keys, "base = '%s%s'", base,
+	    rest_of_base(desc_find(d, "base"), base));
+	if (hosts == NULL || !text_is_same(hosts->file, p->site->conf))
+		put_addresses(&list, base);
+	if (buf_left(&list) == 0)
+		return buf_status(keys);
+	/* A list in payonce.conf replaces that of the provider file. */
+	for (size_t i = 0; hosts != NULL && i < hosts->nvalues; i++)
+		buf_printf(&list, ", '%s'", hosts->values[i]);
+	if (buf_status(&list) != 0)
+		return buf_status(&list);
+	buf_printf(keys, " hosts = {%s}", buf_text(&list) + 2);
+	return buf_status(keys);
 }

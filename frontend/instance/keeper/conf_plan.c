@@ -8,14 +8,18 @@
  */
 #include "frontend/instance/keeper/conf_plan.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
@@ -40,8 +44,9 @@ static char	**keeper_environment;
 static int
 put_head(const struct conf_plan *p, struct buf *text)
 {
-	return p->settings != NULL && buf_printf(text, "%s\n", p->settings) !=
-	    0 ? EXIT_CODE_FAILED : site_put_conf(p->site, text);
+	if (p->settings != NULL && buf_printf(text, "%s\n", p->settings) != 0)
+		return EXIT_CODE_FAILED;
+	return site_put_conf(p->site, text);
 }
 
 /* Errors are printed unless next is NULL. */
@@ -49,20 +54,19 @@ static int
 write_and_load(const struct conf_plan *p, const struct buf *text,
     const char *next, struct conf **ret)
 {
-	char	*error = NULL, *old = directory_read(p->site, "payonce.conf");
-	int	 rc = text_is_same(old, buf_text(text)) ? 0 :
-		    directory_write(p->site, "payonce.conf", buf_text(text));
+	SCOPED_TEXT char *old = directory_read(p->site, "payonce.conf");
+	SCOPED_TEXT char *error = NULL;
 
 	conf_free(ret);
-	if (rc == 0 && conf_load(p->site->conf, ret, &error) != 0) {
-		if (next != NULL)
-			cli_fail(p->site->cli, next, "the configuration cannot "
-			    "be used:\n%s", error != NULL ? error : "");
-		rc = EXIT_CODE_FAILED;
-	}
-	mem_free(error);
-	mem_free(old);
-	return rc;
+	if (!text_is_same(old, buf_text(text)) &&
+	    directory_write(p->site, "payonce.conf", buf_text(text)) != 0)
+		return EXIT_CODE_FAILED;
+	if (conf_load(p->site->conf, ret, &error) == 0)
+		return 0;
+	if (next != NULL)
+		cli_fail(p->site->cli, next, "the configuration cannot be "
+		    "used:\n%s", text_or_empty(error));
+	return EXIT_CODE_FAILED;
 }
 
 /* For the empty pattern, see is_for_runs in struct conf_kind. */
@@ -70,50 +74,51 @@ static int
 put_kind(const struct conf_plan *p, const struct vendor *v, const char *name,
     struct buf *text)
 {
-	const bool	 is_named = p->provider == NULL ||
-			    strcmp(name, p->provider) == 0;
-	const char	*model = is_named ? message_get(&p->request, "model") :
-			    NULL;
-	const char	*estimate = is_named ? message_get(&p->request,
-			    "estimate") : NULL;
-	const char	*concurrency = message_get(&v->options, "concurrency");
-	const char	*guest = p->site->guest;
-	char		 usual[16];
-	struct example	 e;
-
 	if (conf_find_kind(p->conf, name) != NULL)
 		return 0;
+
+	const struct provider *api = conf_find_provider(p->conf,
+	    name)->provider;
+	const bool is_named = p->provider == NULL ||
+	    strcmp(name, p->provider) == 0;
+	const char *model = NULL, *estimate = NULL, *guest = p->site->guest;
+	char usual[16];
+	struct example e;
+
+	if (is_named) {
+		model = message_get(&p->request, "model");
+		estimate = message_get(&p->request, "estimate");
+	}
 	example_read(p->conf, name, &e);
 	instance_take_default(message_get(&p->request, "defaults"), name,
 	    e.model, sizeof(e.model));
-	if (p->provider == NULL && provider_concurrency(conf_find_provider(
-	    p->conf, name)->provider) == 0)
+	if (p->provider == NULL && provider_concurrency(api) == 0)
 		e.concurrency = RUNS_CONCURRENCY;
 	(void)snprintf(usual, sizeof(usual), "%d", e.concurrency);
-	if (p->is_batch && is_named && provider_concurrency(conf_find_provider(
-	    p->conf, name)->provider) == 0)
+	if (p->is_batch && is_named && provider_concurrency(api) == 0)
 		(void)strlcpy(usual, "auto", sizeof(usual));
 	if (model == NULL && is_named && message_get(&p->request, "wants"))
-		model = provider_text_model(conf_find_provider(p->conf,
-		    name)->provider);
+		model = provider_text_model(api);
 	if (model == NULL && e.has_model)
 		model = e.model;
+
 	const bool needs_model = model == NULL && is_named && p->is_batch;
 
 	if (needs_model && message_get(&p->request, "own_models") == NULL) {
 		cli_fail(p->site->cli, NULL, "%s needs --model%s%s", name,
-		    e.meaning[0] != '\0' ? ": " : "", e.meaning);
+		    text_if(e.meaning[0] != '\0', ": "), e.meaning);
 		return EXIT_CODE_USAGE;
 	}
 	buf_printf(text, "kind %s%s%s { provider = %s", name,
-	    guest[0] != '\0' ? GUEST_MARK : "", guest, name);
+	    text_if(guest[0] != '\0', GUEST_MARK), guest, name);
 	if (!needs_model)
-		buf_printf(text, "  model = '%s'", model != NULL ? model :
-		    "MODEL");
-	buf_printf(text, "%s%s%s  models = {%s'*'}  concurrency = %s }\n",
-	    e.more, estimate != NULL ? "  estimate = " : "",
-	    estimate != NULL ? estimate : "", p->provider == NULL ? "'', " : "",
-	    concurrency != NULL ? concurrency : usual);
+		buf_printf(text, "  model = '%s'", text_or(model, "MODEL"));
+	buf_puts(text, e.more);
+	if (estimate != NULL)
+		buf_printf(text, "  estimate = %s", estimate);
+	buf_printf(text, "  models = {%s'*'}  concurrency = %s }\n",
+	    text_if(p->provider == NULL, "'', "),
+	    text_or(message_get(&v->options, "concurrency"), usual));
 	return buf_status(text) == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
@@ -149,39 +154,45 @@ put_host(const struct conf_plan *p, const struct desc *d, struct buf *keys)
  * A key belongs to the base URL beside it, and must not go to the vendor whose
  * variable it only borrows.  The user's settings take precedence.
  */
+static bool
+put_provider(const struct conf_plan *p, const struct vendor *v, const char *api,
+    struct buf *text)
+{
+	const struct desc *d = conf_find_provider(p->conf, api)->desc;
+	const struct desc_item *base = desc_find(d, "base");
+	const bool is_moved = v->base[0] != '\0' &&
+	    (base == NULL || !text_is_same(base->file, p->site->conf));
+	const char *url = v->base;
+	SCOPED_BUF struct buf keys = { .max = CONF_MAX };
+
+	if (!is_moved && base != NULL && base->nvalues > 0)
+		url = base->values[0];
+	if (is_moved && base_url_put_keys(p, d, v->base, &keys) != 0)
+		return false;
+	if (put_host(p, d, &keys) != 0 ||
+	    account_put_keys(p, v, d, &keys) != 0 ||
+	    network_put_keys(p, v, d, url, &keys) != 0)
+		return false;
+	return buf_left(&keys) == 0 ||
+	    statement_add_keys(text, "provider", api, buf_text(&keys)) == 0;
+}
+
 static int
 put_vendor(const struct conf_plan *p, const struct vendor *v, struct buf *text)
 {
-	const struct desc_item	*base;
-	const struct desc	*d;
-	const char		*api;
-	struct buf		 keys;
-	size_t			 at = 0;
-	bool			 is_moved;
-	int			 rc = 0;
+	size_t at = 0;
 
-	buf_init(&keys, 1 << 20);
-	while (rc == 0 && (api = vendor_next_api(p, v, &at)) != NULL) {
-		d = conf_find_provider(p->conf, api)->desc;
-		base = desc_find(d, "base");
-		buf_truncate(&keys, 0);
-		is_moved = v->base[0] != '\0' && (base == NULL ||
-		    !text_is_same(base->file, p->site->conf));
-		if ((is_moved &&
-		    base_url_put_keys(p, d, v->base, &keys) != 0) ||
-		    put_host(p, d, &keys) != 0 ||
-		    account_put_keys(p, v, d, &keys) != 0 ||
-		    network_put_keys(p, v, d, is_moved || base == NULL ||
-		    base->nvalues == 0 ? v->base : base->values[0],
-		    &keys) != 0 || (buf_left(&keys) > 0 &&
-		    statement_add_keys(text, "provider", api,
-		    buf_text(&keys)) != 0))
-			rc = EXIT_CODE_FAILED;
-		else if ((rc = put_lookups(p, api, text)) == 0)
-			rc = put_kind(p, v, api, text);
+	for (const char *api; (api = vendor_next_api(p, v, &at)) != NULL;) {
+		if (!put_provider(p, v, api, text) ||
+		    put_lookups(p, api, text) != 0)
+			return EXIT_CODE_FAILED;
+
+		const int rc = put_kind(p, v, api, text);
+
+		if (rc != 0)
+			return rc;
 	}
-	buf_done(&keys);
-	return rc;
+	return 0;
 }
 
 static int
@@ -294,7 +305,7 @@ renew_key(struct conf_plan *p, struct vendor *known, struct vendor *v)
 	mem_free(known->base);
 	known->base = v->base;
 	v->base = NULL;
-	message_done(&known->options);
+	buf_done(&known->options);
 	known->options = v->options;
 	buf_init(&v->options, MESSAGE_MAX);
 	/* list_kinds() describes it anew. */
@@ -326,19 +337,21 @@ static char *
 find_kinds(const struct conf_plan *p, const struct conf *conf,
     const struct vendor *wanted)
 {
-	const struct conf_provider	*api;
-	const struct vendor		*v;
-	struct buf			 list;
+	struct buf list = { .max = CONF_MAX };
 
-	buf_init(&list, CONF_MAX);
 	for (const struct conf_kind *k = conf->kinds;
 	    k < conf->kinds + conf->nkinds; k++) {
-		api = k->provider != NULL ? conf_find_provider(conf,
-		    k->provider) : NULL;
-		v = api != NULL ? find_vendor(p,
-		    provider_secret_name(api->provider)) : NULL;
+		const struct conf_provider *api;
+
+		if (k->provider == NULL ||
+		    (api = conf_find_provider(conf, k->provider)) == NULL)
+			continue;
+
+		const struct vendor *v = find_vendor(p,
+		    provider_secret_name(api->provider));
+
 		if (v != NULL && (wanted == NULL || v == wanted))
-			(void)buf_printf(&list, " %s", k->name);
+			buf_printf(&list, " %s", k->name);
 	}
 	return buf_steal(&list, NULL);
 }
@@ -347,30 +360,25 @@ find_kinds(const struct conf_plan *p, const struct conf *conf,
 static void
 describe_vendor(struct conf_plan *p, const struct conf *conf, struct vendor *v)
 {
-	const struct conf_provider	*api;
-	char				 headers[ACCOUNT_DIGEST_SIZE];
-	struct buf			 text;
-	int64_t				 poll_ms;
-	int				 rc;
+	SCOPED_BUF struct buf text = { .max = CONF_MAX };
+	char headers[ACCOUNT_DIGEST_SIZE];
 
-	buf_init(&text, CONF_MAX);
-	rc = buf_printf(&text, "%s%s", v->digest, v->kinds != NULL ? v->kinds :
-	    "");
-	for (api = conf->providers; rc == 0 &&
+	v->account[0] = '\0';
+	buf_printf(&text, "%s%s", v->digest, text_or_empty(v->kinds));
+	for (const struct conf_provider *api = conf->providers;
 	    api < conf->providers + conf->nproviders; api++) {
 		if (find_vendor(p, provider_secret_name(api->provider)) != v)
 			continue;
-		poll_ms = provider_poll_delay_ms(api->provider, INT64_MAX, 0);
-		if (poll_ms > p->poll_ms)
-			p->poll_ms = poll_ms;
-		if ((rc = provider_digest_account(api->desc, headers)) == 0)
-			rc = buf_printf(&text, "\n%s %s %s", api->desc->name,
-			    provider_base(api->provider), headers);
+		p->poll_ms = MAX(p->poll_ms,
+		    provider_poll_delay_ms(api->provider, INT64_MAX, 0));
+		if (provider_digest_account(api->desc, headers) != 0)
+			return;
+		buf_printf(&text, "\n%s %s %s", api->desc->name,
+		    provider_base(api->provider), headers);
 	}
-	if (rc != 0 || sha256_text(buf_head(&text), buf_left(&text),
-	    v->account) != 0)
+	if (buf_status(&text) != 0 ||
+	    sha256_text(buf_head(&text), buf_left(&text), v->account) != 0)
 		v->account[0] = '\0';
-	buf_done(&text);
 }
 
 /* The instance must not wait for tasks that it cannot poll. */
@@ -389,20 +397,20 @@ list_kinds(struct conf_plan *p, const struct conf *conf)
 static void
 announce(const struct conf_plan *p, const struct conf *conf)
 {
-	const struct site	*s = p->site;
-	char			*name = p->provider != NULL ?
-				    guest_kind(p->provider, s->guest) : NULL;
-	const struct conf_kind	*kind = name != NULL ?
-				    conf_find_kind(conf, name) : NULL;
+	if (p->provider == NULL || message_get(&p->request, "cancels") != NULL)
+		return;
 
-	mem_free(name);
-	if (kind == NULL || message_get(&p->request, "cancels") != NULL)
+	const struct site *s = p->site;
+	SCOPED_TEXT char *name = guest_kind(p->provider, s->guest);
+	const struct conf_kind *kind = conf_find_kind(conf, name);
+
+	if (kind == NULL)
 		return;
 	(void)fprintf(stderr, "REAL MONEY at %s, model %s, concurrency %d%s\n"
-	    "state   %s\n", p->provider, kind->model != NULL ? kind->model :
-	    "per task", kind->is_auto ? CONF_AUTO_FIRST : kind->concurrency,
-	    kind->is_auto ? " at first" : "", s->guest[0] != '\0' ? s->shared :
-	    s->dir);
+	    "state   %s\n", p->provider, text_or(kind->model, "per task"),
+	    kind->is_auto ? CONF_AUTO_FIRST : kind->concurrency,
+	    text_if(kind->is_auto, " at first"),
+	    s->guest[0] != '\0' ? s->shared : s->dir);
 	if (p->vendors[0].base[0] != '\0')
 		(void)fprintf(stderr, "server  %s\n", desc_find(
 		    conf_find_provider(conf, p->provider)->desc,
@@ -418,20 +426,24 @@ static int
 put_vendors(const struct conf_plan *p, const struct vendor *list, size_t count,
     struct buf *text)
 {
-	const struct vendor	*v;
-	int			 rc = 0;
+	for (size_t i = 0; i < p->nvendors + count; i++) {
+		const struct vendor *v = i < p->nvendors ? &p->vendors[i] :
+		    &list[i - p->nvendors];
+		int rc;
 
-	for (size_t i = 0; rc == 0 && i < p->nvendors + count; i++) {
-		v = i < p->nvendors ? &p->vendors[i] : &list[i - p->nvendors];
 		if (i >= p->nvendors && find_vendor(p, v->name) != NULL)
 			continue;
 		for (size_t n = 0; n < count; n++)
 			if (strcmp(list[n].name, v->name) == 0)
 				v = &list[n];
-		rc = (protected_host_is_name(v->name) ?
-		    protected_host_put_vendor : put_vendor)(p, v, text);
+		if (protected_host_is_name(v->name))
+			rc = protected_host_put_vendor(p, v, text);
+		else
+			rc = put_vendor(p, v, text);
+		if (rc != 0)
+			return rc;
 	}
-	return rc;
+	return 0;
 }
 
 /* A protected host's credentials are added to, and never replaced. */
@@ -439,80 +451,101 @@ static int
 end_replaced(struct conf_plan *p, const struct vendor *list, size_t count,
     const char *run)
 {
-	const struct vendor	*known;
-	struct buf		 kinds;
-	int			 rc = 0;
+	SCOPED_BUF struct buf kinds = { .max = CONF_MAX };
 
-	buf_init(&kinds, CONF_MAX);
 	for (const struct vendor *v = list; v < list + count; v++) {
-		known = find_vendor(p, v->name);
+		const struct vendor *known = find_vendor(p, v->name);
+
 		if (!has_other_key(known, v) || protected_host_is_name(v->name))
 			continue;
 		if (known->kinds == NULL || buf_puts(&kinds, known->kinds) != 0)
-			rc = EXIT_CODE_FAILED;
+			return EXIT_CODE_FAILED;
 		/* At another server, the run cannot take over its calls. */
 		if (!text_is_same(known->base, v->base))
 			run = NULL;
 	}
-	if (rc == 0 && buf_left(&kinds) > 0)
-		rc = drain_end(p, buf_text(&kinds), run);
-	buf_done(&kinds);
-	return rc;
+	if (buf_left(&kinds) == 0)
+		return 0;
+	return drain_end(p, buf_text(&kinds), run);
+}
+
+/* Checks the remembered settings, and gives the vendors their options. */
+static int
+prepare_vendors(const struct conf_plan *p, const struct buf *request,
+    const struct buf *options, struct vendor *list, size_t count)
+{
+	const char *origin = message_get(request, "adopted_at");
+
+	if (message_get(request, "settings") == NULL &&
+	    !conf_plan_only_replays(p)) {
+		if (settings_check(p, list, count, origin) != 0)
+			return EXIT_CODE_FAILED;
+		if (origin == NULL)
+			settings_announce(p);
+	}
+	vendors_hide(list, count);
+	for (size_t i = 0; i < count; i++)
+		if (options_assign(p, &list[i], find_vendor(p, list[i].name),
+		    options) != 0)
+			return EXIT_CODE_FAILED;
+	return 0;
 }
 
 /*
- * Appends all vendors to text, which becomes payonce.conf.  The
- * settings are saved before any key, so that conf_plan_end() knows its
- * provider.
+ * Appends all vendors to text, which becomes payonce.conf.  The settings are
+ * saved before any key, so that conf_plan_end() knows its provider.
  */
+static int
+install_vendors(struct conf_plan *p, const struct buf *request,
+    struct vendor *list, size_t count, struct buf *text)
+{
+	const bool may_send = !conf_plan_only_replays(p);
+	SCOPED(conf_free) struct conf *conf = NULL;
+	int rc = put_vendors(p, list, count, text);
+
+	if (rc != 0)
+		return rc;
+	rc = end_replaced(p, list, count, message_get(request, "run"));
+	if (rc != 0)
+		return rc;
+	if (write_and_load(p, text, "correct the options, or the file given to "
+	    "--settings", &conf) != 0 || check_programs(p, conf) != 0)
+		return EXIT_CODE_FAILED;
+	for (size_t i = 0; may_send && i < count; i++)
+		if (check_certificates(p, conf, &list[i]) != 0)
+			return EXIT_CODE_FAILED;
+	if (may_send && message_get(request, "settings") != NULL &&
+	    message_get(request, "adopted_at") == NULL &&
+	    settings_save(p, list, count) != 0)
+		return EXIT_CODE_FAILED;
+	for (size_t i = 0; i < count; i++)
+		if (store_key(p, &list[i]) != 0)
+			return EXIT_CODE_FAILED;
+	list_kinds(p, conf);
+	announce(p, conf);
+	return 0;
+}
+
 static int
 add_vendors(struct conf_plan *p, const struct buf *request,
     const struct buf *options, struct buf *text, struct buf *ret_vendors)
 {
-	static struct vendor	 list[SDKS];
-	const bool		 is_given = message_get(request, "settings") !=
-				    NULL;
-	const char		*origin = message_get(request, "adopted_at");
-	struct conf		*conf = NULL;
-	size_t			 count, i;
-	int			 rc = vendors_read(p, request, list, &count);
+	static struct vendor list[SDKS];
+	size_t count;
+	int rc = vendors_read(p, request, list, &count);
 
-	if (rc == 0)
+	if (rc == 0) {
 		count = drop_taken(p, list, count);
-	if (rc == 0 && !is_given && !conf_plan_only_replays(p) &&
-	    (rc = settings_check(p, list, count, origin)) == 0 &&
-	    origin == NULL)
-		settings_announce(p);
-	if (rc == 0)
-		vendors_hide(list, count);
-	for (i = 0; rc == 0 && i < count; i++)
-		rc = options_assign(p, &list[i], find_vendor(p, list[i].name),
-		    options);
-	for (i = 0; rc == 0 && i < count; i++)
-		(void)buf_printf(ret_vendors, "%s%s", i > 0 ? " " : "",
-		    list[i].name);
-	if (rc == 0 && (rc = put_vendors(p, list, count, text)) == 0 &&
-	    (rc = end_replaced(p, list, count, message_get(request,
-	    "run"))) == 0)
-		rc = write_and_load(p, text, "correct the options, or the file "
-		    "given to --settings", &conf);
-	if (rc == 0)
-		rc = check_programs(p, conf);
-	for (i = 0; rc == 0 && i < count; i++)
-		if (!conf_plan_only_replays(p))
-			rc = check_certificates(p, conf, &list[i]);
-	if (rc == 0 && is_given && !conf_plan_only_replays(p) && origin == NULL)
-		rc = settings_save(p, list, count);
-	for (i = 0; i < count; i++) {
-		if (rc == 0)
-			rc = store_key(p, &list[i]);
-		vendor_done(&list[i]);
+		rc = prepare_vendors(p, request, options, list, count);
 	}
 	if (rc == 0) {
-		list_kinds(p, conf);
-		announce(p, conf);
+		for (size_t i = 0; i < count; i++)
+			buf_printf(ret_vendors, "%s%s", text_if(i > 0, " "),
+			    list[i].name);
+		rc = install_vendors(p, request, list, count, text);
 	}
-	conf_free(&conf);
+	for (size_t i = 0; i < count; i++)
+		vendor_done(&list[i]);
 	return rc;
 }
 
@@ -520,28 +553,26 @@ add_vendors(struct conf_plan *p, const struct buf *request,
 static int
 put_decision(const struct conf_plan *p, struct buf *text)
 {
-	const char	*answer = message_get(&p->request, "decision");
-	const char	*usual = message_get(&p->request, "remembered");
-	char		*decision;
-	int		 rc = answer != NULL ? directory_write(p->site,
-			    "decision.conf", answer) : 0;
+	const char *answer = message_get(&p->request, "decision");
+	const char *usual = message_get(&p->request, "remembered");
 
-	if (rc != 0 || p->conf->has_resend)
-		return rc;
-	decision = directory_read(p->site, "decision.conf");
-	if (usual != NULL && (decision == NULL ||
-	    strstr(decision, "unknown {") == NULL)) {
-		mem_free(decision);
-		decision = mem_strdup(usual);
-	}
+	if (answer != NULL &&
+	    directory_write(p->site, "decision.conf", answer) != 0)
+		return EXIT_CODE_FAILED;
+	if (p->conf->has_resend)
+		return 0;
+
+	SCOPED_TEXT char *own = directory_read(p->site, "decision.conf");
+	const char *decision = own;
+
+	if (usual != NULL && strstr(text_or_empty(own), "unknown {") == NULL)
+		decision = usual;
 	if (decision == NULL)
 		return 0;
 	if (p->provider == NULL && strstr(decision, "unknown {") != NULL)
 		cli_fail(p->site->cli, NULL, "using the remembered decision in "
 		    "%s/decision.conf: unknown { }", p->site->dir);
-	rc = buf_printf(text, "%s\n", decision) == 0 ? 0 : EXIT_CODE_FAILED;
-	mem_free(decision);
-	return rc;
+	return buf_printf(text, "%s\n", decision) == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
 /* Without an account, any local user could spend through the gateway. */
@@ -557,12 +588,13 @@ put_gateway(struct conf_plan *p, struct buf *text)
 	    password, key) != 0 || directory_write(s, "gateway.key", key) != 0))
 		return EXIT_CODE_FAILED;
 	/* A gateway has kinds of its own, which would be the runs' too. */
-	return p->is_batch || s->guest[0] != '\0' ? 0 :
-	    listen_put_section(p, text);
+	if (p->is_batch || s->guest[0] != '\0')
+		return 0;
+	return listen_put_section(p, text);
 }
 
 /* libpq's variables could lead payonced to another database. */
-static int
+static void
 adopt_environment(struct conf_plan *p)
 {
 	char	*variable = NULL;
@@ -570,8 +602,7 @@ adopt_environment(struct conf_plan *p)
 
 	while ((variable = message_next(&p->request, "env", variable)) != NULL)
 		n++;
-	if ((p->environment = mem_array(n + 1, sizeof(char *))) == NULL)
-		return EXIT_CODE_FAILED;
+	p->environment = mem_array(n + 1, sizeof(char *));
 	for (n = 0; (variable = message_next(&p->request, "env", variable)) !=
 	    NULL;)
 		if (strncmp(variable, "PG", 2) != 0 && (p->site->user == NULL ||
@@ -579,52 +610,72 @@ adopt_environment(struct conf_plan *p)
 			p->environment[n++] = variable;
 	keeper_environment = environ;
 	environ = p->environment;
-	return 0;
 }
 
 static int
 copy_prices(struct conf_plan *p, const struct buf *request)
 {
-	const char	*text = message_get(request, "prices");
-	bool		 is_changed = false;
-	const int	 rc = text == NULL ? 0 : pricefile_copy(p->site->cli,
-			    p->site->dir, text, &is_changed);
+	const char *text = message_get(request, "prices");
+	bool is_changed = false;
+
+	if (text == NULL)
+		return 0;
+
+	const int rc = pricefile_copy(p->site->cli, p->site->dir, text,
+	    &is_changed);
 
 	for (size_t i = 0; i < p->nvendors; i++)
 		p->vendors[i].has_old_prices |= is_changed;
 	return rc;
 }
 
+/* Writes and loads a payonce.conf with the settings, but without vendors. */
+static int
+load_settings(struct conf_plan *p, struct buf *text)
+{
+	const char *given = message_get(&p->request, "settings");
+	const char *next = "correct the file given to --settings";
+	int rc;
+
+	if (given != NULL) {
+		p->settings = mem_strdup(given);
+	} else {
+		p->settings = directory_read(p->site, "settings.conf");
+		next = "correct settings.conf in that directory, or give "
+		    "--settings FILE";
+	}
+	adopt_environment(p);
+	if ((rc = copy_prices(p, &p->request)) != 0)
+		return rc;
+	if (put_head(p, text) != 0 ||
+	    write_and_load(p, text, next, &p->conf) != 0)
+		return EXIT_CODE_FAILED;
+	sdks_add(p->conf);
+	return 0;
+}
+
 int
 conf_plan_begin(struct conf_plan *p, struct buf *request,
     const struct buf *options, bool is_batch, struct buf *ret_vendors)
 {
-	const char	*settings = message_get(request, "settings");
-	struct buf	 text;
-	int		 rc;
+	SCOPED_BUF struct buf text = { .max = CONF_MAX };
 
 	p->request = *request;
 	buf_init(request, MESSAGE_MAX);
 	p->provider = message_get(&p->request, "provider");
 	p->is_batch = is_batch;
-	p->settings = settings != NULL ? mem_strdup(settings) :
-	    directory_read(p->site, "settings.conf");
-	buf_init(&text, CONF_MAX);
-	if ((rc = adopt_environment(p)) == 0 &&
-	    (rc = copy_prices(p, &p->request)) == 0 &&
-	    (rc = put_head(p, &text)) == 0 &&
-	    (rc = write_and_load(p, &text, settings != NULL ? "correct the "
-	    "file given to --settings" : "correct settings.conf in that "
-	    "directory, or give --settings FILE", &p->conf)) == 0)
-		sdks_add(p->conf);
+
+	int rc = load_settings(p, &text);
+
 	network_hide_variables();
-	if (rc == 0 && (rc = put_gateway(p, &text)) == 0 &&
-	    (rc = put_decision(p, &text)) == 0)
-		rc = (p->head = mem_strdup(buf_text(&text))) == NULL ?
-		    EXIT_CODE_FAILED :
-		    add_vendors(p, &p->request, options, &text, ret_vendors);
-	buf_done(&text);
-	return rc;
+	if (rc != 0)
+		return rc;
+	if ((rc = put_gateway(p, &text)) != 0)
+		return rc;
+	if ((rc = put_decision(p, &text)) != 0)
+		return rc;
+	p->head = mem_strdup(buf_text(&text));
+	return add_vendors(p, &p->request, options, &text, ret_vendors);
 }
 
 static bool
@@ -670,8 +721,8 @@ conf_plan_conflict(const struct conf_plan *p, const struct buf *request,
 	/* A gateway's is in the kinds, where it would weaken a run's limit. */
 	if (differs(p, request, "estimate"))
 		return "with another --estimate for its gateway";
-	if (settings != NULL && !text_is_same(settings, p->settings != NULL ?
-	    p->settings : ""))
+	if (settings != NULL &&
+	    !text_is_same(settings, text_or_empty(p->settings)))
 		return "with other settings";
 	if ((is_alone || message_get(request, "listen") != NULL) &&
 	    differs(p, request, "listen"))
@@ -693,25 +744,25 @@ int
 conf_plan_extend(struct conf_plan *p, const struct buf *request,
     const struct buf *options, struct buf *ret_vendors, bool *ret_is_new)
 {
-	const size_t	 before = p->nvendors;
-	char		*old = directory_read(p->site, "payonce.conf");
-	struct buf	 text;
-	int		 rc = EXIT_CODE_FAILED;
+	const size_t before = p->nvendors;
+	SCOPED_TEXT char *old = directory_read(p->site, "payonce.conf");
+	SCOPED_BUF struct buf text = { .max = CONF_MAX };
+	int rc;
 
-	buf_init(&text, CONF_MAX);
-	p->needs_reload = false;
+	*ret_is_new = p->needs_reload = false;
 	if (p->settings == NULL)
 		p->settings = mem_strdup("");
-	if (old == NULL || buf_puts(&text, p->head) != 0 || p->settings == NULL)
+	if (old == NULL || buf_puts(&text, p->head) != 0) {
 		cli_fail(p->site->cli, NULL, "%s cannot be read",
 		    p->site->conf);
-	else if ((rc = copy_prices(p, request)) == 0 &&
-	    (rc = add_vendors(p, request, options, &text, ret_vendors)) !=
-	    0 && rc != CONF_PLAN_BUSY && p->nvendors == before)
+		return EXIT_CODE_FAILED;
+	}
+	if ((rc = copy_prices(p, request)) != 0)
+		return rc;
+	rc = add_vendors(p, request, options, &text, ret_vendors);
+	if (rc != 0 && rc != CONF_PLAN_BUSY && p->nvendors == before)
 		(void)directory_write(p->site, "payonce.conf", old);
 	*ret_is_new = p->needs_reload;
-	buf_done(&text);
-	mem_free(old);
 	return rc;
 }
 
@@ -722,7 +773,7 @@ forget(struct conf_plan *p)
 		environ = keeper_environment;
 	for (size_t i = 0; i < p->nvendors; i++)
 		vendor_done(&p->vendors[i]);
-	message_done(&p->request);
+	buf_done(&p->request);
 	conf_free(&p->conf);
 	mem_free(p->environment);
 	mem_free(p->settings);
@@ -731,29 +782,32 @@ forget(struct conf_plan *p)
 	*p = (struct conf_plan){ .site = p->site };
 }
 
+/* Takes settings.  Errors are printed unless next is NULL. */
+static bool
+write_without_keys(struct conf_plan *p, char *settings, const char *next)
+{
+	SCOPED_BUF struct buf text = { .max = CONF_MAX };
+
+	p->settings = settings;
+
+	const bool is_loaded = put_head(p, &text) == 0 &&
+	    write_and_load(p, &text, next, &p->conf) == 0;
+
+	if (is_loaded)
+		vendors_remove_keys(p->site->dir, p->conf);
+	forget(p);
+	return is_loaded;
+}
+
 /* Settings that no longer load must not keep the user from the database. */
 int
 conf_plan_end(struct conf_plan *p)
 {
-	struct buf	 text;
-	int		 rc;
-
 	if (p->conf != NULL)
 		vendors_remove_keys(p->site->dir, p->conf);
 	forget(p);
-	buf_init(&text, CONF_MAX);
-	p->settings = directory_read(p->site, "settings.conf");
-	if ((rc = put_head(p, &text)) != 0 ||
-	    (rc = write_and_load(p, &text, NULL, &p->conf)) != 0) {
-		forget(p);
-		buf_reset(&text);
-		if ((rc = put_head(p, &text)) == 0)
-			rc = write_and_load(p, &text, "install payonce again",
-			    &p->conf);
-	}
-	if (rc == 0)
-		vendors_remove_keys(p->site->dir, p->conf);
-	forget(p);
-	buf_done(&text);
-	return rc;
+	if (write_without_keys(p, directory_read(p->site, "settings.conf"),
+	    NULL) || write_without_keys(p, NULL, "install payonce again"))
+		return 0;
+	return EXIT_CODE_FAILED;
 }

@@ -10,7 +10,9 @@
 
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
 #include "frontend/instance/message.h"
@@ -66,25 +68,24 @@ drain_begin(struct drain *d)
 bool
 drain_has_calls(struct drain *d)
 {
-	const char	*params[] = { d->plan->kinds,
-			    d->leaves_jobs ? d->run : NULL,
-			    mono_diff_ms(mono_now(), d->began_at) < MARK_MS ?
-			    "t" : "f" };
-	PGresult	*res;
-	bool		 has_calls;
+	const char *params[] = { d->plan->kinds, d->leaves_jobs ? d->run : NULL,
+	    bool_param(mono_diff_ms(mono_now(), d->began_at) < MARK_MS) };
 
-	if (conf_plan_only_replays(d->plan) ||
-	    (res = db_query(reconnect(d), sql_drain_calls, 3, params)) == NULL)
+	if (conf_plan_only_replays(d->plan))
+		return false;
+
+	SCOPED_ROWS PGresult *res = db_query(reconnect(d), sql_drain_calls, 3,
+	    params);
+
+	if (res == NULL)
 		return false;
 	if (db_bool(res, 0, "has_request"))
 		d->requested_at = mono_now();
 	if (!db_bool(res, 0, "is_refused"))
 		d->accepted_at = mono_now();
-	has_calls = db_bool(res, 0, "awaits_response") ||
+	return db_bool(res, 0, "awaits_response") ||
 	    (db_bool(res, 0, "has_calls") && mono_diff_ms(mono_now(),
 	    d->accepted_at) <= REFUSAL_GRACE_MS + d->plan->poll_ms);
-	PQclear(res);
-	return has_calls;
 }
 
 /* One vendor's open calls must not keep the keys for others on disk. */
@@ -123,17 +124,17 @@ drain_remove_all_keys(struct drain *d)
 int
 drain_end(struct conf_plan *p, const char *kinds, const char *own)
 {
-	struct cli	*cli = reconnect(&(struct drain){ .plan = p });
-	const char	*params[] = { kinds,
-			    p->site->children[CHILD_SUPERVISOR].pid != 0 ? "t" :
-			    "f" };
-	PGresult	*res = db_query(cli, "SELECT * FROM payonce."
-			    "end_collection(string_to_array($1, ' '), $2)", 2,
-			    params);
-	int		 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
+	struct cli *cli = reconnect(&(struct drain){ .plan = p });
+	const bool is_running = p->site->children[CHILD_SUPERVISOR].pid != 0;
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT * FROM "
+	    "payonce.end_collection(string_to_array($1, ' '), $2)", 2,
+	    (const char *[]){ kinds, bool_param(is_running) });
+	int rc = 0;
 
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
 	for (int i = 0; i < PQntuples(res); i++) {
-		const char	*name = db_text(res, i, "name");
+		const char *name = db_text(res, i, "name");
 
 		if (db_bool(res, i, "is_busy")) {
 			(void)strlcpy(p->busy_run, name, sizeof(p->busy_run));
@@ -143,24 +144,24 @@ drain_end(struct conf_plan *p, const char *kinds, const char *own)
 			    "background collection of %s. %s", name,
 			    db_text(res, i, "advice"));
 	}
-	PQclear(res);
 	return rc;
 }
 
 void
 drain_suspend(struct drain *d)
 {
-	const struct conf_plan	*p = d->plan;
-	bool			 is_noted = true;
+	const struct conf_plan *p = d->plan;
 
 	drain_done(d);
 	buf_init(&d->accounts, MESSAGE_MAX);
-	for (const struct vendor *v = p->vendors; v < p->vendors + p->nvendors;
-	    v++)
-		is_noted &= v->kinds != NULL && buf_printf(&d->accounts,
-		    "account=%s%s", v->account, v->kinds) == 0 &&
-		    buf_putc(&d->accounts, '\0') == 0;
-	if (is_noted)
+	for (size_t i = 0; i < p->nvendors; i++) {
+		if (p->vendors[i].kinds == NULL)
+			return;
+		buf_printf(&d->accounts, "account=%s%s", p->vendors[i].account,
+		    p->vendors[i].kinds);
+		buf_putc(&d->accounts, '\0');
+	}
+	if (buf_status(&d->accounts) == 0)
 		d->served = db_query(reconnect(d), served_sql, 1,
 		    (const char *[]){ p->site->guest });
 }
@@ -177,47 +178,42 @@ has_account(const struct conf_plan *p, const char *account, size_t len)
 static int
 end_lost_accounts(struct drain *d, bool has_plan)
 {
-	const char	*at = NULL;
-	struct buf	 kinds;
-	int		 rc = 0;
+	SCOPED_BUF struct buf kinds = { .max = MESSAGE_MAX };
+	const char *at = NULL;
 
-	buf_init(&kinds, MESSAGE_MAX);
-	while (rc == 0 && (at = message_next(&d->accounts, "account", at)) !=
-	    NULL)
+	while ((at = message_next(&d->accounts, "account", at)) != NULL)
 		if (!has_plan || !has_account(d->plan, at, strcspn(at, " ")))
-			rc = buf_puts(&kinds, at + strcspn(at, " "));
-	rc = rc == 0 ? drain_end(d->plan, buf_text(&kinds), NULL) :
-	    EXIT_CODE_FAILED;
-	buf_done(&kinds);
-	return rc;
+			buf_puts(&kinds, at + strcspn(at, " "));
+	if (buf_status(&kinds) != 0)
+		return EXIT_CODE_FAILED;
+	return drain_end(d->plan, buf_text(&kinds), NULL);
 }
 
 static void
 say_continued(const struct site *s, const char *jobs)
 {
-	PGresult	*res = db_query(s->cli, continued_sql, 1, &jobs);
+	SCOPED_ROWS PGresult *res = db_query(s->cli, continued_sql, 1, &jobs);
 
 	for (int i = 0; i < PQntuples(res); i++)
 		cli_fail(s->cli, NULL, "note: the sent requests of %s are "
 		    "still being collected, and count toward the concurrency",
 		    db_text(res, i, "name"));
-	PQclear(res);
 }
 
 int
 drain_resume(struct drain *d, bool has_plan)
 {
-	const struct site	*s = d->plan->site;
-	const char		*params[2];
-	int			 rc;
-
 	if (d->served == NULL)
 		return 0;
-	params[0] = db_text(d->served, 0, "jobs");
-	params[1] = db_text(d->served, 0, "keyless");
-	rc = db_count(s->cli, "SELECT payonce.await_key($2), count(*) FROM "
-	    "payonce.collect_jobs($1)", 2, params) == 1 ?
-	    end_lost_accounts(d, has_plan) : EXIT_CODE_FAILED;
+
+	const struct site *s = d->plan->site;
+	const char *params[] = { db_text(d->served, 0, "jobs"),
+	    db_text(d->served, 0, "keyless") };
+	int rc = EXIT_CODE_FAILED;
+
+	if (db_count(s->cli, "SELECT payonce.await_key($2), count(*) FROM "
+	    "payonce.collect_jobs($1)", 2, params) == 1)
+		rc = end_lost_accounts(d, has_plan);
 	if (rc == 0 && s->guest[0] == '\0')
 		say_continued(s, params[0]);
 	drain_done(d);
@@ -235,38 +231,37 @@ drain_done(struct drain *d)
 static void
 learn_kind(const struct site *s, const PGresult *kinds, int row)
 {
-	const char			*guest = db_text(kinds, row, "guest");
-	const struct conf_provider	*api = NULL;
-	char				 dir[SITE_PATH_MAX], seconds[24];
-	struct conf			*conf;
+	const char *guest = db_text(kinds, row, "guest");
+	SCOPED_TEXT char *dir = mem_printf("%s%s%s", s->dir,
+	    text_if(guest != NULL, "/" GUESTS "/"), text_or_empty(guest));
+	SCOPED(conf_free) struct conf *conf = instance_load_conf(
+	    &(struct instance){ .state = dir }, NULL);
+	const struct conf_provider *api = NULL;
+	char seconds[24];
 
-	(void)snprintf(dir, sizeof(dir), "%s%s%s", s->dir, guest != NULL ?
-	    "/" GUESTS "/" : "", guest != NULL ? guest : "");
-	conf = instance_load_conf(&(struct instance){ .state = dir }, NULL);
 	if (conf != NULL)
 		api = conf_find_provider(conf, db_text(kinds, row, "provider"));
-	if (api != NULL) {
-		(void)snprintf(seconds, sizeof(seconds), "%d",
-		    (int)(provider_fetch_within_ms(api->provider) / 1000));
-		PQclear(db_query(s->cli, "UPDATE payonce.kind SET "
-		    "fetch_within_s = $2 WHERE kind = $1", 2, (const char *[]){
-		    db_text(kinds, row, "kind"), seconds }));
-	}
-	conf_free(&conf);
+	if (api == NULL)
+		return;
+	(void)snprintf(seconds, sizeof(seconds), "%d",
+	    (int)(provider_fetch_within_ms(api->provider) / 1000));
+	PQclear(db_query(s->cli, "UPDATE payonce.kind SET fetch_within_s = $2 "
+	    "WHERE kind = $1", 2,
+	    (const char *[]){ db_text(kinds, row, "kind"), seconds }));
 }
 
 int
 drain_learn_expiry(const struct site *s)
 {
-	PGresult	*res = db_query(s->cli, "SELECT kind, provider, "
+	SCOPED_ROWS PGresult *res = db_query(s->cli, "SELECT kind, provider, "
 	    "payonce.guest_of(kind) AS guest FROM payonce.kind k WHERE "
 	    "fetch_within_s IS NULL AND provider IS NOT NULL AND EXISTS ("
 	    "SELECT FROM payonce.generation_task t WHERE t.kind = k.kind AND "
 	    "t.status IN ('RUNNING', 'SUBMITTED'))", 0, NULL);
-	const int	 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
 
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
 	for (int i = 0; i < PQntuples(res); i++)
 		learn_kind(s, res, i);
-	PQclear(res);
-	return rc;
+	return 0;
 }

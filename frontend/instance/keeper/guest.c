@@ -8,9 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
 #include "frontend/instance/message.h"
@@ -47,8 +49,8 @@ guest_split(const char *dir, char ret_state[PATH_MAX],
 char *
 guest_kind(const char *provider, const char *guest)
 {
-	return mem_printf("%s%s%s", provider, guest[0] != '\0' ? GUEST_MARK :
-	    "", guest);
+	return mem_printf("%s%s%s", provider,
+	    text_if(guest[0] != '\0', GUEST_MARK), guest);
 }
 
 /* The console and the other verbs find all results in one directory. */
@@ -83,31 +85,32 @@ name_host(const struct site *s)
 int
 guest_start(struct site *s, struct instance *shared)
 {
-	const char	*conninfo;
-	int		 rc;
-
 	*shared = (struct instance){ .state = s->shared,
 	    .keeper_of = s->guest };
-	if ((rc = share_artifacts(s)) != 0 || (rc = name_host(s)) != 0 ||
-	    (rc = instance_join(s->cli, shared, INSTANCE_VERB)) != 0)
+	if (share_artifacts(s) != 0 || name_host(s) != 0)
+		return EXIT_CODE_FAILED;
+
+	const int rc = instance_join(s->cli, shared, INSTANCE_VERB);
+
+	if (rc != 0)
 		return rc;
-	conninfo = message_get(&shared->reply, "conninfo");
+
+	const char *conninfo = message_get(&shared->reply, "conninfo");
+
+	if (conninfo == NULL)
+		return EXIT_CODE_FAILED;
 	mem_free(s->conninfo);
-	s->conninfo = conninfo != NULL ? mem_strdup(conninfo) : NULL;
-	s->cli->conninfo = s->conninfo;
-	return s->conninfo != NULL ? db_open(s->cli) : EXIT_CODE_FAILED;
+	s->cli->conninfo = s->conninfo = mem_strdup(conninfo);
+	return db_open(s->cli);
 }
 
 int
 guest_refuse_stray(const struct site *s)
 {
-	char		*host = directory_read(s, "state/host_id");
-	const bool	 is_stray = s->guest[0] == '\0' && host != NULL &&
-			    strchr(host, '/') == NULL && strncmp(host,
-			    HOST_PREFIX, strlen(HOST_PREFIX)) == 0;
+	SCOPED_TEXT char *host = directory_read(s, "state/host_id");
 
-	mem_free(host);
-	if (!is_stray)
+	if (s->guest[0] != '\0' || host == NULL || strchr(host, '/') != NULL ||
+	    strncmp(host, HOST_PREFIX, strlen(HOST_PREFIX)) != 0)
 		return 0;
 	cli_fail(s->cli, "copy the whole state directory, which has this one "
 	    "in " GUESTS "/, and name that", "%s is only a part of a state "
@@ -118,27 +121,26 @@ guest_refuse_stray(const struct site *s)
 bool
 guest_has_key_for(struct cli *cli, const char *task)
 {
-	char		 dir[SITE_PATH_MAX], state[PATH_MAX];
-	char		 own[GUEST_NAME_SIZE], *out = NULL;
-	PGresult	*res;
-	bool		 has_key;
+	char dir[SITE_PATH_MAX], state[PATH_MAX], own[GUEST_NAME_SIZE];
 
 	(void)snprintf(dir, sizeof(dir), "%s/..", cli->conf->state_dir);
 	(void)guest_split(dir, state, own);
-	res = db_query(cli, "SELECT j.out_path FROM payonce.generation_task t "
-	    "LEFT JOIN payonce.job j ON j.id = t.job_id WHERE t.id = $1 AND "
-	    "coalesce(payonce.guest_of(t.kind), '') <> $2", 2,
-	    (const char *[]){ task, own });
-	has_key = res != NULL && PQntuples(res) == 0;
-	if (PQntuples(res) > 0) {
-		out = PQgetisnull(res, 0, 0) ? NULL :
-		    words_quote(PQgetvalue(res, 0, 0));
-		cli_fail(cli, NULL, "task %s was bought with the key of %s; to "
-		    "search for it, %s%s", task, out != NULL ? "a batch" :
-		    "a run", out != NULL ? "add --state " : "leave out --state",
-		    out != NULL ? out : "");
-	}
-	mem_free(out);
-	PQclear(res);
-	return has_key;
+
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT j.out_path FROM "
+	    "payonce.generation_task t LEFT JOIN payonce.job j ON j.id = "
+	    "t.job_id WHERE t.id = $1 AND coalesce(payonce.guest_of(t.kind), "
+	    "'') <> $2", 2, (const char *[]){ task, own });
+	SCOPED_TEXT char *out = NULL;
+
+	if (PQntuples(res) == 0)
+		return res != NULL;
+	if (!PQgetisnull(res, 0, 0))
+		out = words_quote(PQgetvalue(res, 0, 0));
+	if (out != NULL)
+		cli_fail(cli, NULL, "task %s was bought with the key of a "
+		    "batch; to search for it, add --state %s", task, out);
+	else
+		cli_fail(cli, NULL, "task %s was bought with the key of a run; "
+		    "to search for it, leave out --state", task);
+	return false;
 }

@@ -20,11 +20,13 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/evloop.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/runs.h"
 #include "frontend/instance/instance.h"
@@ -33,6 +35,7 @@
 #include "frontend/instance/keeper/totals.h"
 #include "frontend/instance/message.h"
 #include "frontend/instance/site/requirements.h"
+#include "frontend/lib/db/execute.h"
 #include "frontend/lib/report/report.h"
 
 enum {
@@ -136,11 +139,9 @@ is_console_up(struct site *s)
 	const struct sockaddr_in a = { .sin_family = AF_INET,
 	    .sin_port = htons((uint16_t)s->console_port),
 	    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-	int	 fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	bool	 is_up = connect(fd, (const void *)&a, sizeof(a)) == 0;
+	SCOPED_FD int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-	fd_close(&fd);
-	return is_up;
+	return connect(fd, (const void *)&a, sizeof(a)) == 0;
 }
 
 static int
@@ -155,8 +156,8 @@ start_console(struct keeper *k)
 		(void)child_wait(s, -1, NULL);
 	k->accounts_at = accounts_time(s);
 	if (!k->has_console && child_start(s, CHILD_CONSOLE, mem_printf("%s\n"
-	    "-c\n%s\n--listen\n127.0.0.1:%d", s->place.console != NULL ?
-	    s->place.console : "payonce-console", s->conf,
+	    "-c\n%s\n--listen\n127.0.0.1:%d",
+	    text_or(s->place.console, "payonce-console"), s->conf,
 	    s->console_port)) != 0)
 		return EXIT_CODE_FAILED;
 	k->has_console = true;
@@ -201,38 +202,40 @@ ask_to_wait(const char *why)
 static int
 stop_work(const struct keeper *k, const char *guest)
 {
-	PGresult	*res = db_query(k->site.cli,
-			    "SELECT payonce.stop_site($1)", 1, &guest);
-	const int	 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
+	return db_execute(k->site.cli, "SELECT payonce.stop_site($1)", 1,
+	    &guest);
+}
 
-	PQclear(res);
-	return rc;
+/* Holds a batch's kinds until it is confirmed. */
+static int
+hold_kinds(const struct keeper *k)
+{
+	if (message_get(&k->plan.request, "cancels") != NULL)
+		return instance_hold_more(k->site.cli, k->site.guest);
+	return instance_hold(k->site.cli, k->site.guest);
 }
 
 static int
 begin_serving(struct keeper *k, const struct member *m, struct buf *request,
     struct buf *vendors)
 {
-	const bool	 is_batch = m->role == INSTANCE_BATCH;
-	struct cli	*cli = k->site.cli;
-	const char	*guest = k->site.guest;
-	int		 rc;
+	const bool is_batch = m->role == INSTANCE_BATCH;
+	int rc;
 
 	if (site_has_former(&k->site))
 		return ask_to_wait("the payonced of a killed instance is "
 		    "finishing its requests");
-	if ((rc = stop_work(k, guest)) != 0)
+	if ((rc = stop_work(k, k->site.guest)) != 0)
 		return rc;
 	rc = conf_plan_begin(&k->plan, request, &m->options, is_batch, vendors);
 	if (rc == 0 && is_batch)
-		rc = message_get(&k->plan.request, "cancels") != NULL ?
-		    instance_hold_more(cli, guest) : instance_hold(cli, guest);
+		rc = hold_kinds(k);
 	if (drain_resume(&k->drain, rc == 0) != 0)
 		rc = EXIT_CODE_FAILED;
-	if (rc == 0)
-		rc = conf_plan_only_replays(&k->plan) ?
-		    site_start_gateway(&k->site) :
-		    site_start_supervisor(&k->site);
+	if (rc == 0 && conf_plan_only_replays(&k->plan))
+		rc = site_start_gateway(&k->site);
+	else if (rc == 0)
+		rc = site_start_supervisor(&k->site);
 	enter(k, rc == 0 ? STATE_SERVING : STATE_STOPPING);
 	return rc;
 }
@@ -248,11 +251,15 @@ note_vendors(const struct conf_plan *p, struct member *m, const char *names)
 static const char *
 name_command(const struct member *m)
 {
-	static char	 text[RUN_NAME_MAX + 64];
+	static char text[RUN_NAME_MAX + 64];
+	const char *verb = "gateway";
 
-	(void)snprintf(text, sizeof(text), "`payonce %s%s` (process %ld)",
-	    m->role == INSTANCE_RUN ? "run " : m->role == INSTANCE_BATCH ?
-	    "batch" : "gateway", m->run, (long)m->pid);
+	if (m->role == INSTANCE_RUN)
+		verb = "run ";
+	else if (m->role == INSTANCE_BATCH)
+		verb = "batch";
+	(void)snprintf(text, sizeof(text), "`payonce %s%s` (process %ld)", verb,
+	    m->run, (long)m->pid);
 	return text;
 }
 
@@ -330,13 +337,23 @@ share_serving(struct keeper *k, const struct member *m,
 }
 
 static int
+admit_buyer(struct keeper *k, struct member *m, struct buf *request,
+    struct buf *vendors)
+{
+	if (options_read(&k->site, request, &m->options) != 0)
+		return EXIT_CODE_FAILED;
+	if (k->state == STATE_DATABASE)
+		return begin_serving(k, m, request, vendors);
+	return share_serving(k, m, request, vendors);
+}
+
+static int
 admit(struct keeper *k, struct member *m, struct buf *request,
     struct buf *vendors)
 {
 	const enum instance_role role = m->role;
-	const bool		 is_batch = role == INSTANCE_BATCH;
-	char			 host[HOST_NAME_MAX + 1] = "";
-	int			 rc;
+	char host[HOST_NAME_MAX + 1] = "";
+	int rc;
 
 	/* After an upgrade or a move, the command needs its own keeper. */
 	if (!text_is_same(message_get(request, "version"), PACKAGE_VERSION) ||
@@ -362,74 +379,80 @@ admit(struct keeper *k, struct member *m, struct buf *request,
 	    (rc = needs_seccomp(&k->site, message_get(request, "settings"),
 	    message_get(request, "settings_path"))) != 0)
 		return rc;
-	if ((rc = postgres_await(&k->site)) == 0)
-		totals_admit(&k->totals, &k->site, message_get(request,
-		    "usual"), is_batch);
-	if (rc == 0 && role >= INSTANCE_RUN &&
-	    (rc = options_read(&k->site, request, &m->options)) == 0)
-		rc = k->state == STATE_DATABASE ?
-		    begin_serving(k, m, request, vendors) :
-		    share_serving(k, m, request, vendors);
-	return rc == 0 && (VIEWERS & 1u << role) != 0 ? start_console(k) : rc;
+	if ((rc = postgres_await(&k->site)) != 0)
+		return rc;
+	totals_admit(&k->totals, &k->site, message_get(request, "usual"),
+	    role == INSTANCE_BATCH);
+	if (role >= INSTANCE_RUN &&
+	    (rc = admit_buyer(k, m, request, vendors)) != 0)
+		return rc;
+	if ((VIEWERS & 1u << role) == 0)
+		return 0;
+	return start_console(k);
 }
 
-static bool
+static void
 add_holders(const struct keeper *k, struct buf *reply)
 {
-	const struct member	*m;
+	for (size_t i = 0; i < k->plan.nvendors; i++) {
+		const struct member *m = find_buyer(k, i);
 
-	for (size_t i = 0; i < k->plan.nvendors; i++)
-		if ((m = find_buyer(k, i)) != NULL &&
-		    (buf_printf(reply, MESSAGE_HOLDER "%s=%s",
-		    k->plan.vendors[i].name, name_command(m)) != 0 ||
-		    buf_putc(reply, '\0') != 0))
-			return false;
-	return true;
+		if (m == NULL)
+			continue;
+		buf_puts(reply, MESSAGE_HOLDER);
+		message_add(reply, k->plan.vendors[i].name, name_command(m));
+	}
 }
 
 static void
 reply(const struct keeper *k, int fd, int rc, const char *vendors)
 {
-	char		*key = directory_read(&k->site, "gateway.key");
-	char		*said = NULL, status[16];
-	struct buf	 m;
+	SCOPED_TEXT char *key = directory_read(&k->site, "gateway.key");
+	SCOPED_TEXT char *said = NULL;
+	SCOPED_BUF struct buf m = { .max = MESSAGE_MAX };
+	char status[16];
 
 	(void)snprintf(status, sizeof(status), "%d", rc);
 	(void)lseek(STDERR_FILENO, 0, SEEK_SET);
 	(void)fd_read_all(STDERR_FILENO, MESSAGE_MAX / 2, &said, NULL);
-	buf_init(&m, MESSAGE_MAX);
-	if (message_add(&m, "status", rc == WAIT ? MESSAGE_WAIT : status) &&
-	    message_add(&m, "said", said) &&
-	    message_add(&m, "version", PACKAGE_VERSION) &&
-	    message_add(&m, "origin", k->plan.origin) &&
-	    message_add(&m, "key", key) &&
-	    message_add(&m, "vendors", vendors) && add_holders(k, &m) &&
-	    message_add(&m, "console", k->site.console) &&
-	    message_add(&m, "conninfo", k->site.conninfo) &&
-	    message_add(&m, "draining", k->state == STATE_DRAINING ? "" :
-	    NULL) &&
-	    message_add(&m, "serving", k->state == STATE_SERVING ? "" : NULL))
+	message_add(&m, "status", rc == WAIT ? MESSAGE_WAIT : status);
+	message_add(&m, "said", said);
+	message_add(&m, "version", PACKAGE_VERSION);
+	message_add(&m, "origin", k->plan.origin);
+	message_add(&m, "key", key);
+	message_add(&m, "vendors", vendors);
+	add_holders(k, &m);
+	message_add(&m, "console", k->site.console);
+	message_add(&m, "conninfo", k->site.conninfo);
+	message_add_flag(&m, "draining", k->state == STATE_DRAINING);
+	message_add_flag(&m, "serving", k->state == STATE_SERVING);
+	if (buf_status(&m) == 0)
 		(void)message_send(fd, &m);
-	message_done(&m);
-	mem_free(said);
-	mem_free(key);
+}
+
+static void
+send_success(int fd)
+{
+	SCOPED_BUF struct buf m = { .max = MESSAGE_MAX };
+
+	message_add(&m, "status", "0");
+	(void)message_send(fd, &m);
 }
 
 /* A run that is a member brings one more key. */
 static void
 adopt(struct keeper *k, struct member *m, const struct buf *request)
 {
-	struct buf	 vendors;
-	int		 rc = WAIT;
+	SCOPED_BUF struct buf vendors = { .max = MESSAGE_MAX };
+	int rc = WAIT;
 
-	buf_init(&vendors, MESSAGE_MAX);
 	clear_said();
 	if (m->role == INSTANCE_RUN && k->state == STATE_SERVING &&
-	    postgres_await(&k->site) == 0 &&
-	    (rc = extend_serving(k, m, request, &vendors)) == 0)
+	    postgres_await(&k->site) == 0)
+		rc = extend_serving(k, m, request, &vendors);
+	if (rc == 0)
 		note_vendors(&k->plan, m, buf_text(&vendors));
 	reply(k, m->fd, rc, buf_text(&vendors));
-	buf_done(&vendors);
 }
 
 /* Whether every buyer expects to be killed, and has let go of its keys. */
@@ -449,8 +472,6 @@ are_keys_released(const struct keeper *k)
 static void
 hear_final(struct keeper *k, struct member *m)
 {
-	struct buf	 done;
-
 	m->is_final = true;
 	if (m->role >= INSTANCE_RUN) {
 		k->is_patient = false;
@@ -460,23 +481,19 @@ hear_final(struct keeper *k, struct member *m)
 		if (count_roles(k, BUYERS) == 0)
 			(void)stop_work(k, k->site.guest);
 	}
-	buf_init(&done, MESSAGE_MAX);
-	if (message_add(&done, "status", "0"))
-		(void)message_send(m->fd, &done);
-	buf_done(&done);
+	send_success(m->fd);
 }
 
 /* Handles a request or a hangup.  A member that is done gets the fd -1. */
 static void
 hear(struct keeper *k, struct member *m)
 {
-	struct buf	 request = { .data = NULL }, vendors;
-	const bool	 is_heard = message_receive(m->fd, &request);
-	const char	*role = message_get(&request, "role");
-	const char	*guest = message_get(&request, "guest");
-	const char	*run = message_get(&request, "run");
-	const char	*keys_ms = message_get(&request, "keys_ms");
-	int		 rc;
+	SCOPED_BUF struct buf request = {};
+	const bool is_heard = message_receive(m->fd, &request);
+	const char *role = message_get(&request, "role");
+	const char *guest = message_get(&request, "guest");
+	const char *run = message_get(&request, "run");
+	const char *keys_ms = message_get(&request, "keys_ms");
 
 	if (m->is_joined && message_get(&request, "adopted_at") != NULL)
 		adopt(k, m, &request);
@@ -498,22 +515,22 @@ hear(struct keeper *k, struct member *m)
 			hear_final(k, m);
 	} else if (role != NULL && role[0] >= '0' &&
 	    role[0] <= '0' + INSTANCE_GATEWAY) {
+		SCOPED_BUF struct buf vendors = { .max = MESSAGE_MAX };
+
 		m->role = (enum instance_role)(role[0] - '0');
-		(void)strlcpy(m->guest, guest != NULL ? guest : "",
-		    sizeof(m->guest));
-		(void)strlcpy(m->run, run != NULL ? run : "", sizeof(m->run));
-		buf_init(&vendors, MESSAGE_MAX);
+		(void)strlcpy(m->guest, text_or_empty(guest), sizeof(m->guest));
+		(void)strlcpy(m->run, text_or_empty(run), sizeof(m->run));
 		clear_said();
-		rc = admit(k, m, &request, &vendors);
+
+		const int rc = admit(k, m, &request, &vendors);
+
 		reply(k, m->fd, rc, buf_text(&vendors));
 		m->is_joined = rc == 0;
 		note_vendors(&k->plan, m, buf_text(&vendors));
-		buf_done(&vendors);
 	} else
 		m->is_leaving = false;
 	if (!m->is_joined && !m->is_leaving)
 		fd_close(&m->fd);
-	message_done(&request);
 	k->used_at = mono_now();
 }
 
@@ -585,12 +602,15 @@ next_state(struct keeper *k)
 	case STATE_SERVING:
 		if (!is_stopped && count_roles(k, BUYERS) > 0)
 			return k->state;
-		return k->is_patient && !is_stopped && drain_begin(&k->drain) ?
-		    STATE_DRAINING : STATE_STOPPING;
+		if (k->is_patient && !is_stopped && drain_begin(&k->drain))
+			return STATE_DRAINING;
+		return STATE_STOPPING;
 	case STATE_DRAINING:
-		return !is_stopped && payonced->restarts - k->restarts <
-		    DRAIN_RESTARTS && drain_has_calls(&k->drain) ? k->state :
-		    STATE_STOPPING;
+		if (is_stopped ||
+		    payonced->restarts - k->restarts >= DRAIN_RESTARTS ||
+		    !drain_has_calls(&k->drain))
+			return STATE_STOPPING;
+		return k->state;
 	case STATE_STOPPING:
 		return payonced->pid == 0 ? STATE_DATABASE : k->state;
 	default:
@@ -642,7 +662,7 @@ dismiss(struct keeper *k, bool may_close)
 		if (may_close && k->members[i].is_leaving && is_settled)
 			fd_close(&k->members[i].fd);
 		if (k->members[i].fd == -1) {
-			message_done(&k->members[i].options);
+			buf_done(&k->members[i].options);
 			k->members[i] = k->members[--k->count];
 		}
 	}
@@ -735,29 +755,47 @@ detach(const struct site *s)
 	return rc;
 }
 
-/* A guest learns its database only now, and writes payonce.conf again. */
 static int
 start_database(struct keeper *k)
 {
-	int	 rc;
+	int rc;
 
-	if (k->site.guest[0] == '\0')
-		needs_local_disk(&k->site);
-	if (k->site.guest[0] == '\0')
-		return (rc = guest_refuse_stray(&k->site)) != 0 ||
-		    (rc = postgres_start(&k->site)) != 0 ||
-		    (rc = drain_learn_expiry(&k->site)) != 0 ? rc :
-		    stop_work(k, NULL);
-	return (rc = guest_start(&k->site, &k->shared)) != 0 ? rc :
-	    conf_plan_end(&k->plan);
+	/* A guest learns its database only now, and rewrites payonce.conf. */
+	if (k->site.guest[0] != '\0') {
+		if ((rc = guest_start(&k->site, &k->shared)) != 0)
+			return rc;
+		return conf_plan_end(&k->plan);
+	}
+	needs_local_disk(&k->site);
+	if ((rc = guest_refuse_stray(&k->site)) != 0)
+		return rc;
+	if ((rc = postgres_start(&k->site)) != 0)
+		return rc;
+	if ((rc = drain_learn_expiry(&k->site)) != 0)
+		return rc;
+	return stop_work(k, NULL);
+}
+
+static int
+start(struct keeper *k, const char *state)
+{
+	int rc;
+
+	if ((rc = site_open(&k->site, state)) != 0)
+		return rc;
+	if ((rc = conf_plan_end(&k->plan)) != 0)
+		return rc;
+	if ((rc = start_database(k)) != 0)
+		return rc;
+	if ((rc = start_listening(k)) != 0)
+		return rc;
+	return detach(&k->site);
 }
 
 int
 instance_keep(struct cli *cli, const char *state)
 {
-	static struct keeper	 k;
-	struct buf		 farewell;
-	int			 rc;
+	static struct keeper k;
 
 	(void)signal(SIGPIPE, SIG_IGN);
 	k.site = site_new(cli);
@@ -765,20 +803,18 @@ instance_keep(struct cli *cli, const char *state)
 	k.plan.site = &k.site;
 	k.drain.plan = &k.plan;
 	k.listen_fd = -1;
-	if ((rc = site_open(&k.site, state)) == 0 &&
-	    (rc = conf_plan_end(&k.plan)) == 0 &&
-	    (rc = start_database(&k)) == 0 &&
-	    (rc = start_listening(&k)) == 0)
-		rc = detach(&k.site);
+
+	const int rc = start(&k, state);
+
 	(void)!write(READY_FD, rc == 0 || k.site.is_taken ? "" : "F", 1);
 	(void)close(READY_FD);
 	k.used_at = mono_now();
 	if (rc == 0) {
 		network_remove_certificates(&k.site);
 		enter(&k, STATE_DATABASE);
+		while (k.state != STATE_DOWN)
+			turn(&k);
 	}
-	while (rc == 0 && k.state != STATE_DOWN)
-		turn(&k);
 	if (k.listen_fd != -1)
 		remove_socket(&k.site);
 	fd_close(&k.listen_fd);
@@ -787,11 +823,8 @@ instance_keep(struct cli *cli, const char *state)
 	site_close(&k.site);
 	instance_leave(&k.shared);
 	/* Members can tell this end from a kill. */
-	buf_init(&farewell, MESSAGE_MAX);
-	(void)message_add(&farewell, "status", "0");
 	for (size_t i = 0; i < k.count; i++)
 		if (k.members[i].is_joined)
-			(void)message_send(k.members[i].fd, &farewell);
-	buf_done(&farewell);
+			send_success(k.members[i].fd);
 	return rc;
 }

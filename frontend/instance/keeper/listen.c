@@ -11,6 +11,17 @@
 #include "frontend/lib/report/report.h"
 #include "frontend/lib/server/service.h"
 
+/* The address at which this machine reaches a server that listens there. */
+static const char *
+local_host(const char *host)
+{
+	if (strcmp(host, "0.0.0.0") == 0)
+		return "127.0.0.1";
+	if (strcmp(host, "[::]") == 0)
+		return "[::1]";
+	return host;
+}
+
 /* A gateway that cannot listen would be restarted without end, so try first. */
 static int
 use_address(struct conf_plan *p, const char *address)
@@ -23,8 +34,7 @@ use_address(struct conf_plan *p, const char *address)
 		    "port, such as 0.0.0.0:8795");
 	if (rc == 0)
 		(void)snprintf(p->origin, sizeof(p->origin), "http://%s:%d",
-		    strcmp(s.host, "0.0.0.0") == 0 ? "127.0.0.1" :
-		    strcmp(s.host, "[::]") == 0 ? "[::1]" : s.host, s.port);
+		    local_host(s.host), s.port);
 	fd_close(&s.fd);
 	mem_free(s.host);
 	return rc;
@@ -33,9 +43,9 @@ use_address(struct conf_plan *p, const char *address)
 int
 listen_put_section(struct conf_plan *p, struct buf *text)
 {
-	struct site	*s = p->site;
-	const char	*address = message_get(&p->request, "listen");
-	int		 rc = address != NULL ? use_address(p, address) : 0;
+	struct site *s = p->site;
+	const char *address = message_get(&p->request, "listen");
+	int rc;
 
 	if (address == NULL) {
 		if (s->gateway_port == 0)
@@ -43,7 +53,9 @@ listen_put_section(struct conf_plan *p, struct buf *text)
 		(void)snprintf(p->origin, sizeof(p->origin),
 		    "http://127.0.0.1:%d", s->gateway_port);
 		address = p->origin + strlen("http://");
+	} else if ((rc = use_address(p, address)) != 0) {
+		return rc;
 	}
-	return rc != 0 ? rc : buf_printf(text, "gateway { listen = '%s'  "
-	    "owner = you }\n", address) == 0 ? 0 : EXIT_CODE_FAILED;
+	buf_printf(text, "gateway { listen = '%s'  owner = you }\n", address);
+	return buf_status(text) == 0 ? 0 : EXIT_CODE_FAILED;
 }

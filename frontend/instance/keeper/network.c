@@ -11,8 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/keeper/conf_plan.h"
@@ -47,39 +48,36 @@ find_variable(const struct buf *request, int which)
 static const char *
 find_proxy(const struct buf *request, int scheme)
 {
-	const char	*variable = find_variable(request, scheme);
-
-	return variable != NULL ? variable : find_variable(request, ALL);
+	return text_or(find_variable(request, scheme),
+	    find_variable(request, ALL));
 }
 
-static int
+static void
 put_quoted(struct buf *b, const char *prefix, const char *text, size_t len)
 {
-	int	 rc = buf_printf(b, "'%s", prefix);
-
-	for (size_t i = 0; rc == 0 && i < len; i++)
-		rc = buf_printf(b, strchr("'\\", text[i]) != NULL ? "\\%c" :
-		    "%c", text[i]);
-	return rc != 0 ? rc : buf_putc(b, '\'');
+	buf_printf(b, "'%s", prefix);
+	for (size_t i = 0; i < len; i++) {
+		if (strchr("'\\", text[i]) != NULL)
+			buf_putc(b, '\\');
+		buf_putc(b, text[i]);
+	}
+	buf_putc(b, '\'');
 }
 
 /* As for Python and Node.js, the last '@' ends the password. */
 static int
 put_url(struct buf *keys, const char *scheme, const char *rest)
 {
-	const char	*host = strrchr(rest, '@');
-	struct buf	 url;
-	int		 rc = 0;
+	const char *host = strrchr(rest, '@');
+	SCOPED_BUF struct buf url = { .max = MESSAGE_MAX };
 
-	buf_init(&url, MESSAGE_MAX);
-	for (; rc == 0 && *rest != '\0'; rest++)
-		rc = host != NULL && rest < host && strchr("@/?#", *rest) ?
-		    buf_printf(&url, "%%%02X", (unsigned int)*rest) :
-		    buf_putc(&url, *rest);
-	if (rc == 0)
-		rc = put_quoted(keys, scheme, buf_text(&url), buf_left(&url));
-	message_done(&url);
-	return rc;
+	for (; *rest != '\0'; rest++)
+		if (host != NULL && rest < host && strchr("@/?#", *rest))
+			buf_printf(&url, "%%%02X", (unsigned int)*rest);
+		else
+			buf_putc(&url, *rest);
+	put_quoted(keys, scheme, buf_text(&url), buf_left(&url));
+	return buf_status(&url);
 }
 
 /* The value is never shown, because of its password. */
@@ -97,34 +95,35 @@ put_proxy(const struct conf_plan *p, const char *variable, struct buf *keys)
 	    strncasecmp(url, "socks5h://", 10) == 0)
 		scheme = "socks5h://";
 	rest = rest != NULL ? rest + 3 : url;
-	if (scheme != NULL && *rest != '\0' && strpbrk(rest, " \t\r\n") == NULL)
-		return buf_puts(keys, " proxy = ") != 0 ||
-		    put_url(keys, scheme, rest) != 0 ? EXIT_CODE_FAILED : 0;
+	if (scheme != NULL && *rest != '\0' &&
+	    strpbrk(rest, " \t\r\n") == NULL) {
+		buf_puts(keys, " proxy = ");
+		return put_url(keys, scheme, rest);
+	}
 	cli_fail(p->site->cli, "correct or unset that variable", "%.*s must be "
 	    "a URL such as http://HOST:PORT; https and socks5 also work",
 	    (int)(url - 1 - variable), variable);
 	return EXIT_CODE_FAILED;
 }
 
-static int
+static void
 put_exceptions(const struct vendor *v, bool is_for_http, struct buf *keys)
 {
-	const char	*at = find_variable(&v->options, NO), *comma = "";
-	size_t		 len;
-	int		 rc = buf_puts(keys, " no_proxy = {");
+	static const char blanks[] = ", \t\r\n";
+	const char *variable = text_or(find_variable(&v->options, NO), "=");
+	const char *at = strchr(variable, '=') + 1;
+	const char *comma = text_if(!is_for_http, ", ");
 
-	if (rc == 0 && !is_for_http) {
-		rc = buf_puts(keys, "'http://'");
+	buf_printf(keys, " no_proxy = {%s", text_if(!is_for_http, "'http://'"));
+	for (at += strspn(at, blanks); *at != '\0'; at += strspn(at, blanks)) {
+		const size_t len = strcspn(at, blanks);
+
+		buf_puts(keys, comma);
+		put_quoted(keys, "", at, len);
 		comma = ", ";
+		at += len;
 	}
-	for (at = at != NULL ? strchr(at, '=') + 1 : ""; rc == 0 &&
-	    (len = strcspn(at += strspn(at, ", \t\r\n"), ", \t\r\n")) > 0;
-	    at += len) {
-		if ((rc = buf_puts(keys, comma)) == 0)
-			rc = put_quoted(keys, "", at, len);
-		comma = ", ";
-	}
-	return rc != 0 || buf_putc(keys, '}') != 0 ? EXIT_CODE_FAILED : 0;
+	buf_putc(keys, '}');
 }
 
 /*
@@ -145,24 +144,24 @@ int
 network_put_keys(const struct conf_plan *p, const struct vendor *v,
     const struct desc *d, const char *base, struct buf *keys)
 {
-	const bool	 is_for_http = uses_http_proxy(v, base);
-	const char	*variable = find_proxy(&v->options, is_for_http ? HTTP :
-			    HTTPS);
-	const char	*file = message_get(&v->options, "ca_file");
-	char		 path[SITE_PATH_MAX];
-	int		 rc;
+	const bool is_for_http = uses_http_proxy(v, base);
+	const char *variable = find_proxy(&v->options,
+	    is_for_http ? HTTP : HTTPS);
+	const char *file = message_get(&v->options, "ca_file");
+	char path[SITE_PATH_MAX];
 
-	if (variable != NULL && desc_find(d, "proxy") == NULL &&
-	    ((rc = put_proxy(p, variable, keys)) != 0 ||
-	    (desc_find(d, "no_proxy") == NULL &&
-	    (rc = put_exceptions(v, is_for_http, keys)) != 0)))
-		return rc;
-	if (file == NULL || desc_find(d, "ca_file") != NULL)
-		return 0;
-	(void)directory_path(p->site, file, path);
-	return buf_puts(keys, " ca_file = ") != 0 ||
-	    put_quoted(keys, "", path, strlen(path)) != 0 ? EXIT_CODE_FAILED :
-	    0;
+	if (variable != NULL && desc_find(d, "proxy") == NULL) {
+		if (put_proxy(p, variable, keys) != 0)
+			return EXIT_CODE_FAILED;
+		if (desc_find(d, "no_proxy") == NULL)
+			put_exceptions(v, is_for_http, keys);
+	}
+	if (file != NULL && desc_find(d, "ca_file") == NULL) {
+		(void)directory_path(p->site, file, path);
+		buf_puts(keys, " ca_file = ");
+		put_quoted(keys, "", path, strlen(path));
+	}
+	return buf_status(keys) == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
 int
@@ -182,8 +181,9 @@ network_read(const struct site *s, const struct buf *request, struct buf *ret)
 	if (!message_add(ret, "ca_file", file))
 		return EXIT_CODE_FAILED;
 	/* A confined worker could not open a new file of the same name. */
-	return access(directory_path(s, file, path), R_OK) == 0 ? 0 :
-	    directory_write(s, file, pem);
+	if (access(directory_path(s, file, path), R_OK) == 0)
+		return 0;
+	return directory_write(s, file, pem);
 }
 
 void
@@ -214,9 +214,9 @@ network_hide_variables(void)
 void
 network_remove_passwords(const struct conf_plan *p)
 {
-	char	*text = directory_read(p->site, "payonce.conf"), *at = text;
-	char	*user, *host;
-	bool	 is_changed = false;
+	SCOPED_TEXT char *text = directory_read(p->site, "payonce.conf");
+	char *at = text, *user, *host;
+	bool is_changed = false;
 
 	while (at != NULL && (at = strstr(at, " proxy = '")) != NULL) {
 		at += strlen(" proxy = '");
@@ -229,7 +229,6 @@ network_remove_passwords(const struct conf_plan *p)
 	}
 	if (is_changed)
 		(void)directory_write(p->site, "payonce.conf", text);
-	mem_free(text);
 }
 
 bool

@@ -5,6 +5,7 @@
  * of the command that brought its key.  Only commands that use one vendor at
  * the same time have to share them.
  */
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
 #include "frontend/instance/keeper/conf_plan.h"
 #include "frontend/instance/message.h"
@@ -14,10 +15,12 @@
 int
 options_read(const struct site *s, const struct buf *request, struct buf *ret)
 {
-	message_done(ret);
+	buf_done(ret);
 	buf_init(ret, MESSAGE_MAX);
-	return message_add(ret, "concurrency", message_get(request,
-	    "concurrency")) ? network_read(s, request, ret) : EXIT_CODE_FAILED;
+	if (!message_add(ret, "concurrency",
+	    message_get(request, "concurrency")))
+		return EXIT_CODE_FAILED;
+	return network_read(s, request, ret);
 }
 
 bool
@@ -37,7 +40,7 @@ say_shared(const struct cli *cli, const struct vendor *known,
 	if (!is_host && !text_is_same(first, message_get(own, "concurrency")))
 		cli_fail(cli, NULL, "note: another command is using %s, so "
 		    "this one shares its --concurrency, which is %s",
-		    known->name, first != NULL ? first : "the default");
+		    known->name, text_or(first, "the default"));
 	if (network_differs(own, &known->options))
 		cli_fail(cli, "to use your own, repeat this command when that "
 		    "one has ended", "warning: another command is using %s, so "
@@ -54,6 +57,6 @@ options_assign(const struct conf_plan *p, struct vendor *v,
 		options = &known->options;
 	}
 	buf_init(&v->options, MESSAGE_MAX);
-	return buf_left(options) == 0 || buf_put(&v->options, buf_head(options),
-	    buf_left(options)) == 0 ? 0 : EXIT_CODE_FAILED;
+	buf_put(&v->options, buf_head(options), buf_left(options));
+	return buf_status(&v->options) == 0 ? 0 : EXIT_CODE_FAILED;
 }

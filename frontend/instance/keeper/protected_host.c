@@ -2,6 +2,8 @@
  * protected_host.c - the keeper's part of `payonce run --protect HOST`: the
  * provider that stands in for a provider file, and the list of credentials.
  */
+#include "common/choice.h"
+#include "common/scope.h"
 #include "common/statedir/recording.h"
 #include "provider/protected_host.h"
 
@@ -28,20 +30,17 @@ int
 protected_host_put_vendor(const struct conf_plan *p, const struct vendor *v,
     struct buf *text)
 {
-	struct desc	*none = NULL;
-	struct buf	 keys;
-	bool		 is_put;
+	SCOPED(desc_free) struct desc *none = NULL;
+	SCOPED_BUF struct buf keys = { .max = KEYS_MAX };
 
-	buf_init(&keys, KEYS_MAX);
-	is_put = desc_new(v->name, &none) == 0 &&
-	    base_url_put_keys(p, none, v->base, &keys) == 0 &&
-	    network_put_keys(p, v, none, v->base, &keys) == 0 &&
-	    buf_printf(text, "provider %s { %s  " SUBMIT " }\n"
+	if (desc_new(v->name, &none) != 0 ||
+	    base_url_put_keys(p, none, v->base, &keys) != 0 ||
+	    network_put_keys(p, v, none, v->base, &keys) != 0)
+		return EXIT_CODE_FAILED;
+	buf_printf(text, "provider %s { %s  " SUBMIT " }\n"
 	    "kind %s { provider = %s  model = 'none' }\n", v->name,
-	    buf_text(&keys), v->name, v->name) == 0;
-	desc_free(&none);
-	buf_done(&keys);
-	return is_put ? 0 : EXIT_CODE_FAILED;
+	    buf_text(&keys), v->name, v->name);
+	return buf_status(text) == 0 ? 0 : EXIT_CODE_FAILED;
 }
 
 void
@@ -52,11 +51,10 @@ protected_host_add_stored(const struct conf_plan *p, struct vendor *v)
 	char	*brought = v->key;
 
 	if (brought != NULL) {
-		v->key =
-		    protected_host_merge(brought, stored != NULL ? stored : "");
+		v->key = protected_host_merge(brought, text_or_empty(stored));
 		mem_free_secret(brought, strlen(brought));
 	}
-	mem_free_secret(stored, stored != NULL ? strlen(stored) : 0);
+	mem_free_secret(stored, strlen(text_or_empty(stored)));
 }
 
 void

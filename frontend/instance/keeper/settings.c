@@ -7,8 +7,9 @@
  */
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
@@ -73,9 +74,9 @@ is_meant(const struct vendor *v, const struct desc_item *item,
 static int
 refuse(const struct conf_plan *p, const struct vendor *v, const char *address)
 {
-	char	 path[SITE_PATH_MAX];
-	char	*quoted = words_quote(directory_path(p->site, "settings.conf",
-		    path));
+	char path[SITE_PATH_MAX];
+	SCOPED_TEXT char *quoted = words_quote(directory_path(p->site,
+	    "settings.conf", path));
 
 	cli_fail(p->site->cli, NULL, "the remembered settings in %s would send "
 	    "the key for %s to %s, but %s%s; nothing was sent\n"
@@ -84,8 +85,7 @@ refuse(const struct conf_plan *p, const struct vendor *v, const char *address)
 	    "    --settings /dev/null    (forgets all of these settings)\n"
 	    "    --settings %s    (sends this key there)", path, v->name,
 	    address, v->base[0] != '\0' ? "its base URL is " : "they were not "
-	    "given with this key", v->base, quoted != NULL ? quoted : path);
-	mem_free(quoted);
+	    "given with this key", v->base, text_or(quoted, path));
 	return EXIT_CODE_FAILED;
 }
 
@@ -112,14 +112,13 @@ int
 settings_check(const struct conf_plan *p, const struct vendor *v, size_t count,
     const char *origin)
 {
-	char	*known = directory_read(p->site, "settings.keys");
-	int	 rc = 0;
+	SCOPED_TEXT char *known = directory_read(p->site, "settings.keys");
 
-	for (; rc == 0 && count > 0; v++, count--)
-		rc = check_vendor(p, v, origin, known != NULL &&
-		    strstr(known, v->digest) != NULL);
-	mem_free(known);
-	return rc;
+	for (; count > 0; v++, count--)
+		if (check_vendor(p, v, origin, known != NULL &&
+		    strstr(known, v->digest) != NULL) != 0)
+			return EXIT_CODE_FAILED;
+	return 0;
 }
 
 static void
@@ -142,8 +141,8 @@ name_lost_budget(const struct conf_plan *p, const struct conf_budget *old)
 			return;
 		fate = "change";
 	}
-	words_price(old->hard != NULL ? old->hard : old->soft, old->currency,
-	    limit, sizeof(limit));
+	words_price(text_or(old->hard, old->soft), old->currency, limit,
+	    sizeof(limit));
 	cli_fail(p->site->cli, NULL, "warning: these settings %s the "
 	    "remembered budget %s (%s, per = %s); `payonce budget` sets a "
 	    "limit that no settings file replaces", fate, old->name, limit,
@@ -153,71 +152,65 @@ name_lost_budget(const struct conf_plan *p, const struct conf_budget *old)
 static void
 name_lost_budgets(const struct conf_plan *p, const char *old_settings)
 {
-	struct conf	*old = instance_load_conf(&(struct instance){
-			    .state = p->site->dir }, old_settings);
+	SCOPED(conf_free) struct conf *old = instance_load_conf(
+	    &(struct instance){ .state = p->site->dir }, old_settings);
 
 	for (size_t i = 0; old != NULL && i < old->nbudgets; i++)
 		name_lost_budget(p, &old->budgets[i]);
 	if (old == NULL && strstr(old_settings, "budget") != NULL)
 		cli_fail(p->site->cli, NULL, "warning: these settings replace "
 		    "remembered ones that no longer load, and their budgets");
-	conf_free(&old);
 }
 
 /* After a crash between the writes, no key counts as given with them. */
 int
 settings_save(const struct conf_plan *p, const struct vendor *v, size_t count)
 {
-	char		*old = directory_read(p->site, "settings.conf");
-	char		*known = NULL;
-	struct buf	 text;
-	int		 rc = 0;
+	SCOPED_TEXT char *old = directory_read(p->site, "settings.conf");
+	SCOPED_TEXT char *known = NULL;
+	SCOPED_BUF struct buf text = { .max = TEXT_MAX };
 
-	buf_init(&text, TEXT_MAX);
 	if (old != NULL && !text_is_same(old, p->settings))
 		name_lost_budgets(p, old);
 	if (text_is_same(old, p->settings))
 		known = directory_read(p->site, "settings.keys");
-	else if ((rc = directory_write(p->site, "settings.keys", "")) == 0)
-		rc = directory_write(p->site, "settings.conf", p->settings);
+	else if (directory_write(p->site, "settings.keys", "") != 0 ||
+	    directory_write(p->site, "settings.conf", p->settings) != 0)
+		return EXIT_CODE_FAILED;
 	if (known != NULL && strlen(known) < TEXT_MAX / 2)
-		(void)buf_puts(&text, known);
+		buf_puts(&text, known);
 	for (; count > 0; v++, count--)
 		if (strstr(buf_text(&text), v->digest) == NULL)
-			(void)buf_printf(&text, "%s\n", v->digest);
-	if (rc == 0 && !text_is_same(known, buf_text(&text)))
-		rc = directory_write(p->site, "settings.keys", buf_text(&text));
-	buf_done(&text);
-	mem_free(known);
-	mem_free(old);
-	return rc;
+			buf_printf(&text, "%s\n", v->digest);
+	if (text_is_same(known, buf_text(&text)))
+		return 0;
+	return directory_write(p->site, "settings.keys", buf_text(&text));
 }
 
 void
 settings_announce(const struct conf_plan *p)
 {
-	const struct desc_item	*base;
-	struct buf		 list;
+	SCOPED_BUF struct buf list = { .max = TEXT_MAX };
 
 	if (p->settings == NULL ||
 	    p->settings[strspn(p->settings, " \t\r\n")] == '\0')
 		return;
-	buf_init(&list, TEXT_MAX);
 	for (size_t i = 0; i < p->conf->nbudgets; i++)
-		(void)buf_printf(&list, ", budget %s",
-		    p->conf->budgets[i].name);
+		buf_printf(&list, ", budget %s", p->conf->budgets[i].name);
 	if (p->conf->has_resend)
-		(void)buf_puts(&list, ", unknown { }");
+		buf_puts(&list, ", unknown { }");
 	if (p->conf->retain.content_s > 0 || p->conf->retain.tasks_s > 0)
-		(void)buf_puts(&list, ", retain { }");
+		buf_puts(&list, ", retain { }");
 	for (size_t i = 0; i < p->conf->nproviders; i++) {
-		base = desc_find(p->conf->providers[i].desc, "base");
+		const struct desc_item *base = desc_find(
+		    p->conf->providers[i].desc, "base");
+
 		if (base != NULL && address_in(p, base) != NULL &&
 		    strstr(buf_text(&list), base->values[0]) == NULL)
-			(void)buf_printf(&list, ", %s", base->values[0]);
+			buf_printf(&list, ", %s", base->values[0]);
 	}
 	cli_fail(p->site->cli, NULL, "using the remembered settings in "
-	    "%s/settings.conf%s%s", p->site->dir, buf_left(&list) > 0 ? ":" :
-	    "", buf_text(&list) + (buf_left(&list) > 0));
-	buf_done(&list);
+	    "%s/settings.conf%s%s", p->site->dir,
+	    text_if(buf_left(&list) > 0, ":"),
+	    buf_text(&list) + (buf_left(&list) > 0));
 }

@@ -14,6 +14,7 @@
 
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
 #include "frontend/instance/keeper/conf_plan.h"
@@ -23,78 +24,71 @@
 static bool
 may_have_key(const char *state)
 {
-	const struct dirent	*e;
-	char			*path = mem_printf("%s/secrets", state);
-	DIR			*dir = path != NULL ? opendir(path) : NULL;
-	bool			 is_found = false;
+	SCOPED_TEXT char *path = mem_printf("%s/secrets", state);
+	DIR *dir = opendir(path);
+	bool is_found = false;
 
-	while (dir != NULL && !is_found && (e = readdir(dir)) != NULL)
+	if (dir == NULL)
+		return false;
+	for (const struct dirent *e; !is_found && (e = readdir(dir)) != NULL;)
 		is_found = e->d_name[0] != '.' &&
 		    strstr(e->d_name, ".users") == NULL;
-	if (dir != NULL)
-		(void)closedir(dir);
-	mem_free(path);
+	(void)closedir(dir);
 	return is_found;
 }
 
 static void
 clean(const char *state)
 {
-	const struct instance	 site = { .state = state };
-	struct conf		*conf = NULL;
-	struct stat		 st;
-	char			 path[2 * SITE_PATH_MAX];
-	int			 lock;
+	const struct instance site = { .state = state };
+	struct stat st;
 
 	if (stat(state, &st) != 0 || st.st_uid != geteuid() ||
 	    !instance_exists(state) || !may_have_key(state))
 		return;
-	(void)snprintf(path, sizeof(path), "%s/" SITE_LOCK, state);
-	lock = open(path, O_RDWR | O_CLOEXEC);
-	if (lock != -1 && fd_lock(lock) == 0 &&
-	    ((conf = instance_load_conf(&site, NULL)) != NULL ||
-	    (conf = instance_load_conf(&site, "")) != NULL)) {
-		(void)fd_replace_file(state, "payonce.conf",
-		    "# written again at the next start\n");
-		vendors_remove_keys(state, conf);
-	}
-	conf_free(&conf);
-	fd_close(&lock);
+
+	SCOPED_TEXT char *path = mem_printf("%s/" SITE_LOCK, state);
+	SCOPED_FD int lock = open(path, O_RDWR | O_CLOEXEC);
+
+	if (lock == -1 || fd_lock(lock) != 0)
+		return;
+
+	SCOPED(conf_free) struct conf *conf = instance_load_conf(&site, NULL);
+
+	if (conf == NULL && (conf = instance_load_conf(&site, "")) == NULL)
+		return;
+	(void)fd_replace_file(state, "payonce.conf",
+	    "# written again at the next start\n");
+	vendors_remove_keys(state, conf);
 }
 
 /* Visits each directory entry whose path begins with this prefix. */
 static void
 for_each(const char *prefix, void (*visit)(const char *))
 {
-	const char		*name = strrchr(prefix, '/') + 1;
-	const struct dirent	*e;
-	char			*path = mem_strndup(prefix,
-				    (size_t)(name - prefix));
-	DIR			*dir = path != NULL ? opendir(path) : NULL;
+	const char *name = strrchr(prefix, '/') + 1;
+	SCOPED_TEXT char *parent = mem_strndup(prefix, (size_t)(name - prefix));
+	DIR *dir = opendir(parent);
 
-	mem_free(path);
-	while (dir != NULL && (e = readdir(dir)) != NULL) {
-		if (e->d_name[0] == '.' ||
-		    strncmp(e->d_name, name, strlen(name)) != 0)
-			continue;
-		path = mem_printf("%s%s", prefix, e->d_name + strlen(name));
-		if (path != NULL)
+	if (dir == NULL)
+		return;
+	for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+		SCOPED_TEXT char *path = mem_printf("%s%s", parent, e->d_name);
+
+		if (e->d_name[0] != '.' &&
+		    strncmp(e->d_name, name, strlen(name)) == 0)
 			visit(path);
-		mem_free(path);
 	}
-	if (dir != NULL)
-		(void)closedir(dir);
+	(void)closedir(dir);
 }
 
 static void
 clean_with_guests(const char *state)
 {
-	char	*guests = mem_printf("%s/" GUESTS "/", state);
+	SCOPED_TEXT char *guests = mem_printf("%s/" GUESTS "/", state);
 
 	clean(state);
-	if (guests != NULL)
-		for_each(guests, clean);
-	mem_free(guests);
+	for_each(guests, clean);
 }
 
 /* Its lock may be held on another host, where we cannot see it. */

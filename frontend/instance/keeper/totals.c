@@ -17,7 +17,9 @@
 #include <unistd.h>
 
 #include "common/fdutil.h"
+#include "common/jout.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/sha256.h"
 #include "common/text.h"
 #include "frontend/instance/instance.h"
@@ -54,107 +56,91 @@ ends_with_name(const char *path)
 static void
 find_named(const char *usual, const char *more, int flags, glob_t *found)
 {
-	struct buf	 pattern;
-	int		 rc = 0;
+	SCOPED_BUF struct buf pattern = { .max = 3 * (size_t)PATH_MAX };
 
-	buf_init(&pattern, 3 * (size_t)PATH_MAX);
-	for (; rc == 0 && *usual != '\0'; usual++)
-		rc = buf_printf(&pattern, strchr("*?[\\", *usual) != NULL ?
-		    "\\%c" : "%c", *usual);
-	if (rc == 0)
-		rc = buf_puts(&pattern, more);
-	for (int i = 0; rc == 0 && i < GUEST_NAME_LEN; i++)
-		rc = buf_puts(&pattern, "[0-9a-f]");
-	if (rc == 0)
+	for (; *usual != '\0'; usual++) {
+		if (strchr("*?[\\", *usual) != NULL)
+			buf_putc(&pattern, '\\');
+		buf_putc(&pattern, *usual);
+	}
+	buf_puts(&pattern, more);
+	for (int i = 0; i < GUEST_NAME_LEN; i++)
+		buf_puts(&pattern, "[0-9a-f]");
+	if (buf_status(&pattern) == 0)
 		(void)glob(buf_text(&pattern), flags, NULL, found);
-	buf_done(&pattern);
 }
 
-static int
-put_member(struct buf *out, const char *before, const char *text)
+static bool
+is_utf8(const char *text)
 {
-	return text == NULL || text_valid_len(text, strlen(text)) !=
-	    strlen(text) ? buf_printf(out, "%snull", before) :
-	    buf_puts(out, before) != 0 ? -1 :
-	    text_put_json(out, text, strlen(text));
+	return text != NULL &&
+	    text_valid_len(text, strlen(text)) == strlen(text);
 }
 
-static int
+static void
 put_state(struct buf *out, const char *state)
 {
-	char	*quoted = words_quote(state);
-	char	*command = quoted == NULL ? NULL :
-		    mem_printf("payonce cost --state %s", quoted);
-	char	*totals = directory_read_in(state, TOTALS, FILE_MAX);
-	int	 rc;
+	SCOPED_TEXT char *quoted = words_quote(state);
+	SCOPED_TEXT char *cost = mem_printf("payonce cost --state %s", quoted);
+	SCOPED_TEXT char *totals = directory_read_in(state, TOTALS, FILE_MAX);
 
-	if ((rc = put_member(out, buf_left(out) > 1 ? ",{\"state\":" :
-	    "{\"state\":", state)) == 0 &&
-	    (rc = put_member(out, ",\"command\":", command)) == 0 &&
-	    (rc = put_member(out, ",\"totals\":", totals)) == 0)
-		rc = buf_printf(out, ",\"is_running\":%s}",
-		    instance_is_running(state) ? "true" : "false");
-	mem_free(totals);
-	mem_free(command);
-	mem_free(quoted);
-	return rc;
+	jout_object(out, NULL);
+	jout_string(out, "state", state);
+	jout_string(out, "command", cost);
+	jout_string(out, "totals", is_utf8(totals) ? totals : NULL);
+	jout_bool(out, "is_running", instance_is_running(state));
+	jout_end_object(out);
 }
 
 /* The argument of payonce.set_other_batches(), or NULL. */
 static char *
 list_states(const char *usual)
 {
-	glob_t		 found = { .gl_pathc = 0 };
-	char		 state[PATH_MAX], runs[SITE_PATH_MAX];
-	struct buf	 list;
-	bool		 is_new;
-	int		 rc;
+	SCOPED(globfree) glob_t found = {};
+	SCOPED_BUF struct buf list = { .max = LIST_MAX };
+	char state[PATH_MAX], runs[SITE_PATH_MAX];
 
-	buf_init(&list, LIST_MAX);
-	rc = buf_putc(&list, '[');
 	if (usual != NULL) {
 		(void)snprintf(runs, sizeof(runs), "%s" INSTANCE_RUNS, usual);
 		find_named(usual, "", 0, &found);
 		find_named(usual, NAMED "/", GLOB_APPEND, &found);
 	}
-	for (size_t i = 0; rc == 0 && i < found.gl_pathc; i++) {
-		is_new = realpath(found.gl_pathv[i], state) != NULL &&
+	jout_array(&list, NULL);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		bool is_new = realpath(found.gl_pathv[i], state) != NULL &&
 		    instance_exists(state) && !is_same_file(state, runs) &&
-		    text_valid_len(state, strlen(state)) == strlen(state);
+		    is_utf8(state);
+
 		for (size_t n = 0; is_new && n < i; n++)
 			is_new = !is_same_file(state, found.gl_pathv[n]);
 		if (is_new)
-			rc = put_state(&list, state);
+			put_state(&list, state);
 	}
-	globfree(&found);
-	if (rc == 0 && buf_putc(&list, ']') == 0)
-		return buf_steal(&list, NULL);
-	buf_done(&list);
-	return NULL;
+	jout_end_array(&list);
+	if (buf_status(&list) != 0)
+		return NULL;
+	return buf_steal(&list, NULL);
 }
 
 static void
 copy_others(struct totals *t, const struct site *s)
 {
-	char		*list = list_states(t->usual);
-	PGresult	*res = NULL;
+	SCOPED_TEXT char *list = list_states(t->usual);
 
-	if (list != NULL && !text_is_same(list, t->copied))
-		res = db_try(s->cli, "SELECT payonce.set_other_batches($1)", 1,
-		    (const char *[]){ list });
-	if (PQresultStatus(res) == PGRES_TUPLES_OK) {
-		mem_free(t->copied);
-		t->copied = list;
-	} else
-		mem_free(list);
-	PQclear(res);
+	if (list == NULL || text_is_same(list, t->copied))
+		return;
+	if (db_count(s->cli, "SELECT payonce.set_other_batches($1)", 1,
+	    (const char *[]){ list }) < 0)
+		return;
+	mem_free(t->copied);
+	t->copied = scope_take(&list);
 }
 
 static void
 write_own(const struct totals *t, const struct site *s)
 {
-	char		*old = directory_read_in(s->dir, TOTALS, FILE_MAX);
-	PGresult	*res = NULL;
+	SCOPED_TEXT char *old = directory_read_in(s->dir, TOTALS, FILE_MAX);
+	SCOPED_ROWS PGresult *res = NULL;
 
 	if (t->usual == NULL && (t->has_batch || old != NULL ||
 	    ends_with_name(s->dir)))
@@ -162,8 +148,6 @@ write_own(const struct totals *t, const struct site *s)
 	if (PQresultStatus(res) == PGRES_TUPLES_OK &&
 	    !text_is_same(old, PQgetvalue(res, 0, 0)))
 		(void)fd_replace_file(s->dir, TOTALS, PQgetvalue(res, 0, 0));
-	PQclear(res);
-	mem_free(old);
 }
 
 void
@@ -207,13 +191,12 @@ totals_done(struct totals *t)
 static void
 remove_dangling(const char *usual)
 {
-	glob_t	 links = { .gl_pathc = 0 };
+	SCOPED(globfree) glob_t links = {};
 
 	find_named(usual, NAMED "/", 0, &links);
 	for (size_t i = 0; i < links.gl_pathc; i++)
 		if (access(links.gl_pathv[i], F_OK) != 0 && errno == ENOENT)
 			(void)unlink(links.gl_pathv[i]);
-	globfree(&links);
 }
 
 /* Root's keeper runs as another user, who must be able to read the links. */
@@ -259,11 +242,12 @@ totals_is_registered(const char *state)
 bool
 totals_exist(void)
 {
-	struct instance	 usual = { .state = NULL };
-	char		*list = instance_default_state(&usual, "") ?
-			    list_states(usual.state) : NULL;
-	const bool	 exist = list != NULL && strcmp(list, "[]") != 0;
+	struct instance usual = {};
 
-	mem_free(list);
-	return exist;
+	if (!instance_default_state(&usual, ""))
+		return false;
+
+	SCOPED_TEXT char *list = list_states(usual.state);
+
+	return list != NULL && strcmp(list, "[]") != 0;
 }

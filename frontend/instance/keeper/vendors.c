@@ -4,10 +4,12 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/process/secret.h"
@@ -24,18 +26,19 @@ enum { VARIABLE_MAX = 96 };
 const char *
 vendor_next_api(const struct conf_plan *p, const struct vendor *v, size_t *at)
 {
-	return conf_find_provider(p->conf, v->provider) == NULL ? NULL :
-	    example_next_api_at(p->conf, v->provider,
+	if (conf_find_provider(p->conf, v->provider) == NULL)
+		return NULL;
+	return example_next_api_at(p->conf, v->provider,
 	    v->base != NULL && v->base[0] != '\0', at);
 }
 
 void
 vendor_done(struct vendor *v)
 {
-	mem_free_secret(v->key, v->key != NULL ? strlen(v->key) : 0);
+	mem_free_secret(v->key, strlen(text_or_empty(v->key)));
 	mem_free(v->base);
 	mem_free(v->kinds);
-	message_done(&v->options);
+	buf_done(&v->options);
 	*v = (struct vendor){ .key = NULL };
 }
 
@@ -61,22 +64,26 @@ split(const char *field, struct vendor *ret)
 static const char *
 complete(struct vendor *v)
 {
-	size_t		 len = v->key != NULL ? strlen(v->key) : 0;
-	const char	*fault = len == 0 ? "there is no key" :
-			    secret_clean(v->key, &len);
-	char		*both;
+	size_t len = strlen(text_or_empty(v->key));
 
-	if (fault != NULL || v->base == NULL)
-		return fault != NULL ? fault : "out of memory";
+	if (len == 0)
+		return "there is no key";
+
+	const char *fault = secret_clean(v->key, &len);
+
+	if (fault != NULL)
+		return fault;
 	if (v->base[0] != '\0' && ((strncmp(v->base, "http://", 7) != 0 &&
 	    strncmp(v->base, "https://", 8) != 0) ||
 	    strpbrk(v->base, "'\\{} \r\n") != NULL))
 		return "the base URL beside it is not a plain HTTP or HTTPS "
 		    "URL";
-	if ((both = mem_printf("%s %s", v->name, v->key)) == NULL ||
-	    sha256_text(both, strlen(both), v->digest) != 0)
+
+	char *both = mem_printf("%s %s", v->name, v->key);
+
+	if (sha256_text(both, strlen(both), v->digest) != 0)
 		fault = "out of memory";
-	mem_free_secret(both, both != NULL ? strlen(both) : 0);
+	mem_free_secret(both, strlen(both));
 	return fault;
 }
 
@@ -211,12 +218,14 @@ vendors_read(const struct conf_plan *p, const struct buf *request,
 static bool
 has_key(const char *variable, const struct vendor *v, size_t count)
 {
-	const char	*value = variable + strcspn(variable, "=");
+	const char *value = variable + strcspn(variable, "=");
 
-	for (; *value != '\0' && count > 0; v++, count--)
-		if (strlen(v->key) < 16 ? strcmp(value + 1, v->key) == 0 :
-		    strstr(value, v->key) != NULL)
+	for (; *value != '\0' && count > 0; v++, count--) {
+		if (strcmp(value + 1, v->key) == 0)
 			return true;
+		if (strlen(v->key) >= 16 && strstr(value, v->key) != NULL)
+			return true;
+	}
 	return false;
 }
 
@@ -255,7 +264,7 @@ vendor_remove_key(const char *state, const char *name)
 	static const char *const suffixes[] = { "", ".new", ADOPTED_SUFFIX };
 	char			 path[SITE_PATH_MAX];
 
-	for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
+	for (size_t i = 0; i < countof(suffixes); i++) {
 		(void)snprintf(path, sizeof(path), "%s/secrets/%s%s", state,
 		    name, suffixes[i]);
 		(void)unlink(path);

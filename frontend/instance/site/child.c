@@ -5,6 +5,7 @@
  * their parent alone and it can stop them in order; and each gets its stop
  * signal from the kernel should the parent be killed.
  */
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
@@ -13,14 +14,15 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/instance/site/site.h"
 #include "frontend/lib/report/report.h"
 
@@ -64,7 +66,7 @@ reduce_environment(void)
 	char	**to = environ;
 
 	for (char **from = environ; from != NULL && *from != NULL; from++)
-		for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		for (size_t i = 0; i < countof(names); i++)
 			if (strncmp(*from, names[i], strlen(names[i])) == 0)
 				*to++ = *from;
 	if (to != NULL)
@@ -86,13 +88,11 @@ static void
 become(const struct site *s, const char *log_name, int death_signal,
     pid_t parent, char *command)
 {
-	sigset_t	 none;
-	char		*argv[WORDS_MAX + 1] = { NULL };
-	char		*path = mem_printf("%s/log/%s.log", s->dir, log_name);
-	int		 in, out, n = 0, last = STDERR_FILENO;
+	SCOPED_TEXT char *path = mem_printf("%s/log/%s.log", s->dir, log_name);
+	char *argv[WORDS_MAX + 1] = {};
+	sigset_t none;
+	int in, out, n = 0, last = STDERR_FILENO;
 
-	if (path == NULL)
-		fatalx("cannot start %s: out of memory", log_name);
 	while (n < WORDS_MAX && (argv[n] = strsep(&command, "\n")) != NULL)
 		n++;
 	in = open("/dev/null", O_RDONLY);
@@ -138,10 +138,6 @@ spawn(const struct site *s, const char *log_name, int death_signal,
 {
 	pid_t	 parent = getpid(), pid;
 
-	if (command == NULL) {
-		cli_fail(s->cli, NULL, "out of memory");
-		return -1;
-	}
 	(void)fflush(stdout);
 	if ((pid = fork()) == 0)
 		become(s, log_name, death_signal, parent, command);
@@ -321,9 +317,14 @@ child_stop(struct site *s, enum child_index i)
 		(void)fflush(stdout);
 	}
 	(void)kill(c->pid, c->stop_signal);
-	c->kill_at = mono_add_ms(mono_now(), i == CHILD_POSTGRES ?
-	    SITE_FAST_MS : s->is_real && i == CHILD_SUPERVISOR ? SITE_KILL_MS :
-	    STOP_MS);
+
+	int patience_ms = STOP_MS;
+
+	if (i == CHILD_POSTGRES)
+		patience_ms = SITE_FAST_MS;
+	else if (i == CHILD_SUPERVISOR && s->is_real)
+		patience_ms = SITE_KILL_MS;
+	c->kill_at = mono_add_ms(mono_now(), patience_ms);
 }
 
 /* The supervisor ends first: its last reports go to the database. */
@@ -341,13 +342,13 @@ child_stop_all(struct site *s)
 int
 child_fail(const struct site *s, const char *log_name, const char *what)
 {
-	char	*path = mem_printf("%s/log/%s.log", s->dir, log_name);
-	char	 tail[TAIL_BYTES], *p;
-	int	 fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-	off_t	 size = lseek(fd, 0, SEEK_END);
-	ssize_t	 len = pread(fd, tail, TAIL_BYTES - 1, size < TAIL_BYTES ? 0 :
-		    size - TAIL_BYTES + 1);
-	size_t	 lines = 0;
+	SCOPED_TEXT char *path = mem_printf("%s/log/%s.log", s->dir, log_name);
+	SCOPED_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
+	char tail[TAIL_BYTES], *p;
+	const off_t size = lseek(fd, 0, SEEK_END);
+	const ssize_t len = pread(fd, tail, TAIL_BYTES - 1,
+	    MAX(size - TAIL_BYTES + 1, 0));
+	size_t lines = 0;
 
 	cli_fail(s->cli, NULL, "%s %s", log_name, what);
 	if (len > 0) {
@@ -357,7 +358,5 @@ child_fail(const struct site *s, const char *log_name, const char *what)
 		(void)fprintf(stderr, "  the end of %s:\n%s", path,
 		    p > tail ? p + 1 : tail);
 	}
-	fd_close(&fd);
-	mem_free(path);
 	return EXIT_CODE_FAILED;
 }

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@
 #include "common/process/exitcodes.h"
 #include "common/process/features.h"
 #include "common/process/priv.h"
+#include "common/scope.h"
 #include "frontend/instance/site/host_lock.h"
 #include "frontend/instance/site/site.h"
 #include "frontend/lib/report/report.h"
@@ -50,8 +52,9 @@ fail_errno(const struct site *s, const char *what)
 static const char *
 another(const struct site *s)
 {
-	return s->is_real ? "name another directory. " SITE_OTHER_STATE :
-	    "name a new directory, such as /tmp/payonce";
+	if (s->is_real)
+		return "name another directory. " SITE_OTHER_STATE;
+	return "name a new directory, such as /tmp/payonce";
 }
 
 char *
@@ -79,8 +82,9 @@ directory_write(const struct site *s, const char *name, const char *text)
 {
 	char	 path[SITE_PATH_MAX];
 
-	return fd_replace_file(s->dir, name, text) == 0 ? 0 :
-	    fail_errno(s, directory_path(s, name, path));
+	if (fd_replace_file(s->dir, name, text) != 0)
+		return fail_errno(s, directory_path(s, name, path));
+	return 0;
 }
 
 static bool
@@ -151,8 +155,8 @@ give_up_root(struct site *s, const char *dir)
 	}
 	if (chown(dir, pw->pw_uid, pw->pw_gid) == -1)
 		return fail_errno(s, dir);
-	if ((s->user = mem_strdup(pw->pw_name)) == NULL ||
-	    place_share(s->cli, s->user) != 0)
+	s->user = mem_strdup(pw->pw_name);
+	if (place_share(s->cli, s->user) != 0)
 		return EXIT_CODE_FAILED;
 	if ((rc = priv_drop(s->user)) != 0) {
 		cli_fail(s->cli, NULL, "cannot become %s: %s", s->user,
@@ -174,16 +178,21 @@ give_up_root(struct site *s, const char *dir)
 static int
 take_lock(struct site *s)
 {
-	char	 path[SITE_PATH_MAX];
-	int	 rc;
+	char path[SITE_PATH_MAX];
 
-	s->lock_fd = open(directory_path(s, SITE_LOCK, path), O_RDWR | O_CREAT |
-	    O_CLOEXEC, 0600);
-	rc = s->lock_fd == -1 ? PO_EIO : fd_lock(s->lock_fd);
-	s->is_taken = rc == PO_EBUSY;
-	if (rc != 0 && !s->is_taken)
+	s->lock_fd = open(directory_path(s, SITE_LOCK, path),
+	    O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (s->lock_fd == -1)
 		return fail_errno(s, path);
-	return rc == 0 ? 0 : EXIT_CODE_FAILED;
+
+	const int rc = fd_lock(s->lock_fd);
+
+	s->is_taken = rc == PO_EBUSY;
+	if (s->is_taken)
+		return EXIT_CODE_FAILED;
+	if (rc != 0)
+		return fail_errno(s, path);
+	return 0;
 }
 
 /*
@@ -228,7 +237,8 @@ make_directory(struct site *s, const char *dir)
 			    "character: %s", real);
 			return EXIT_CODE_FAILED;
 		}
-	return (s->dir = mem_strdup(real)) != NULL ? 0 : EXIT_CODE_FAILED;
+	s->dir = mem_strdup(real);
+	return 0;
 }
 
 /* Tasks ordered from the mock must never reach a vendor, nor the reverse. */
@@ -242,8 +252,9 @@ claim_mode(const struct site *s)
 		    s->dir, is_real ? "with" : "without");
 		return EXIT_CODE_FAILED;
 	}
-	return s->is_real && !is_real ? directory_write(s, SITE_MARKER,
-	    PACKAGE_VERSION "\n") : 0;
+	if (!s->is_real || is_real)
+		return 0;
+	return directory_write(s, SITE_MARKER, PACKAGE_VERSION "\n");
 }
 
 static bool
@@ -265,11 +276,13 @@ open_alias(struct site *s, const char *path)
 	    O_CLOEXEC);
 	if (s->alias_fd == -1 || fstat(s->alias_fd, &st) != 0 ||
 	    st.st_uid != geteuid() || (st.st_mode & 077) != 0 ||
-	    fd_lock(s->alias_fd) != 0)
+	    fd_lock(s->alias_fd) != 0) {
 		fd_close(&s->alias_fd);
-	else
-		(void)unlinkat(s->alias_fd, "state", 0);
-	return s->alias_fd != -1 && (s->alias = mem_strdup(path)) != NULL;
+		return false;
+	}
+	(void)unlinkat(s->alias_fd, "state", 0);
+	s->alias = mem_strdup(path);
+	return true;
 }
 
 /*
@@ -280,12 +293,11 @@ open_alias(struct site *s, const char *path)
 static int
 make_alias(struct site *s)
 {
-	char	 fresh[] = "/tmp/payonce-link.XXXXXX";
-	char	*old = directory_read(s, "run/alias");
-	bool	 is_open = (old != NULL && open_alias(s, old)) ||
-		    (mkdtemp(fresh) != NULL && open_alias(s, fresh));
+	char fresh[] = "/tmp/payonce-link.XXXXXX";
+	SCOPED_TEXT char *old = directory_read(s, "run/alias");
+	const bool is_open = (old != NULL && open_alias(s, old)) ||
+	    (mkdtemp(fresh) != NULL && open_alias(s, fresh));
 
-	mem_free(old);
 	if (!is_open || symlinkat(s->dir, s->alias_fd, "state") != 0) {
 		cli_fail(s->cli, another(s), "the path %s does not fit a "
 		    "socket, and no link to it can be made in /tmp: %s", s->dir,
@@ -300,41 +312,40 @@ int
 directory_take(struct site *s, const char *dir)
 {
 	static const char *const parts[] = { "run", "state", "log", "secrets" };
-	char	 path[SITE_PATH_MAX];
-	int	 rc;
+	char path[SITE_PATH_MAX];
 
 	connect_make_private();
 	/* Root must not create anything in another user's directory. */
 	if (s->is_real && guest_split(dir, s->shared, s->guest) &&
-	    geteuid() == 0 && (rc = give_up_root(s, s->shared)) != 0)
-		return rc;
-	if ((rc = make_directory(s, dir)) != 0 || (rc = check_unused(s)) != 0)
-		return rc;
+	    geteuid() == 0 && give_up_root(s, s->shared) != 0)
+		return EXIT_CODE_FAILED;
+	if (make_directory(s, dir) != 0 || check_unused(s) != 0)
+		return EXIT_CODE_FAILED;
 	/* A sandbox holds no real key, so root may take any empty directory. */
 	if (!s->is_real && geteuid() == 0 && !has_file(s, SITE_LOCK))
 		(void)!chown(s->dir, 0, 0);
-	if ((rc = directory_check_owner(s->cli, s->dir)) != 0 ||
-	    (geteuid() == 0 && (rc = give_up_root(s, s->dir)) != 0))
-		return rc;
+	if (directory_check_owner(s->cli, s->dir) != 0)
+		return EXIT_CODE_FAILED;
+	if (geteuid() == 0 && give_up_root(s, s->dir) != 0)
+		return EXIT_CODE_FAILED;
 	if (chmod(s->dir, 0700) == -1 || access(s->dir, W_OK | X_OK) == -1)
 		return fail_errno(s, s->dir);
 	(void)umask(077);	/* a key that others may read is refused */
-	if ((rc = take_lock(s)) != 0 || (rc = claim_mode(s)) != 0)
-		return rc;
-	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
+	if (take_lock(s) != 0 || claim_mode(s) != 0)
+		return EXIT_CODE_FAILED;
+	for (size_t i = 0; i < countof(parts); i++)
 		if (fd_mkdir_p(directory_path(s, parts[i], path), 0700) != 0)
 			return fail_errno(s, path);
-	if ((rc = host_lock_take(s)) != 0)
-		return rc;
+	if (host_lock_take(s) != 0)
+		return EXIT_CODE_FAILED;
 	if (fits_socket(s->dir))
 		s->run_dir = mem_printf("%s/run", s->dir);
-	else if ((rc = make_alias(s)) != 0)
-		return rc;
+	else if (make_alias(s) != 0)
+		return EXIT_CODE_FAILED;
 	s->conf = mem_printf("%s/payonce.conf", s->dir);
-	if (s->run_dir != NULL)
-		s->conninfo = mem_printf("host=%s port=5432 dbname=payonce "
-		    "user=payonce", s->run_dir);
-	return s->conf != NULL && s->conninfo != NULL ? 0 : EXIT_CODE_FAILED;
+	s->conninfo = mem_printf("host=%s port=5432 dbname=payonce "
+	    "user=payonce", s->run_dir);
+	return 0;
 }
 
 void

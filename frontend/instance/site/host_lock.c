@@ -15,6 +15,7 @@
  */
 #include "frontend/instance/site/host_lock.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <errno.h>
@@ -22,15 +23,18 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/instance/site/site.h"
 #include "frontend/lib/report/report.h"
 
@@ -66,13 +70,15 @@ pid_namespace(void)
 static bool
 read_text(int dir, char ret[HOST_LOCK_MAX])
 {
-	int		 fd = openat(dir, HOST_LOCK_FILE, O_RDONLY | O_CLOEXEC);
-	const ssize_t	 len = fd != -1 ? read(fd, ret, HOST_LOCK_MAX - 1) : -1;
-	const int	 error = errno;
+	SCOPED_FD int fd = openat(dir, HOST_LOCK_FILE, O_RDONLY | O_CLOEXEC);
 
-	ret[len > 0 ? len : 0] = '\0';
-	fd_close(&fd);
-	errno = error;
+	ret[0] = '\0';
+	if (fd == -1)
+		return false;
+
+	const ssize_t len = read(fd, ret, HOST_LOCK_MAX - 1);
+
+	ret[MAX(len, 0)] = '\0';
 	return len >= 0;
 }
 
@@ -83,8 +89,8 @@ parse(const char *text, struct host_lock *ret)
 	const char	*line[7];
 
 	(void)strlcpy(copy, text, sizeof(copy));
-	for (size_t i = 0; i < 7; i++)
-		line[i] = next != NULL ? strsep(&next, "\n") : "";
+	for (size_t i = 0; i < countof(line); i++)
+		line[i] = text_or_empty(strsep(&next, "\n"));
 	ret->pid = num_take(&line[0]);
 	ret->is_foreign = strcmp(line[1], lock_owner_machine()) != 0 ||
 	    (line[3][0] != '\0' &&
@@ -97,11 +103,10 @@ parse(const char *text, struct host_lock *ret)
 bool
 host_lock_read(const char *state, struct host_lock *ret)
 {
-	char		 text[HOST_LOCK_MAX];
-	int		 dir = open(state, O_PATH | O_CLOEXEC);
-	const bool	 is_read = read_text(dir, text);
+	char text[HOST_LOCK_MAX];
+	SCOPED_FD int dir = open(state, O_PATH | O_CLOEXEC);
+	const bool is_read = read_text(dir, text);
 
-	fd_close(&dir);
 	parse(text, ret);
 	return is_read;
 }
@@ -110,17 +115,15 @@ host_lock_read(const char *state, struct host_lock *ret)
 static bool
 has_died(const struct host_lock *c)
 {
-	char	 dir[32], *text;
-	bool	 is_dead;
-
 	if (c->is_foreign || lock_owner_machine()[0] == ' ')
 		return false;
-	(void)snprintf(dir, sizeof(dir), "/proc/%lld", c->pid);
-	text = directory_read_in(dir, "stat", HOST_LOCK_MAX * 4);
-	is_dead = c->pid == getpid() || text == NULL ||
+
+	SCOPED_TEXT char *dir = mem_printf("/proc/%lld", c->pid);
+	SCOPED_TEXT char *text = directory_read_in(dir, "stat",
+	    HOST_LOCK_MAX * 4);
+
+	return c->pid == getpid() || text == NULL ||
 	    strstr(text, ") Z ") != NULL;
-	mem_free(text);
-	return is_dead;
 }
 
 bool
@@ -173,24 +176,26 @@ refuse(const struct site *s)
 static int
 create(const struct site *s)
 {
-	char	 host[HOST_NAME_MAX + 1] = "";
-	char	*container = getenv("PAYONCE_CONTAINER");
-	int	 error = 0, fd = openat(own.dir, HOST_LOCK_FILE, O_WRONLY |
-		    O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	SCOPED_FD int fd = openat(own.dir, HOST_LOCK_FILE,
+	    O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	char host[HOST_NAME_MAX + 1] = "";
 
+	if (fd == -1)
+		return errno;
 	(void)gethostname(host, sizeof(host) - 1);
 	(void)snprintf(own.head, sizeof(own.head), "%ld\n%s\n%s\n%llu\n"
 	    "%08x%08x\n", (long)getpid(), lock_owner_machine(), host,
 	    pid_namespace(), arc4random(), arc4random());
-	if (fd == -1 || dprintf(fd, "%s%012d\n%.127s", own.head, 0,
-	    container != NULL ? container : "") < 0)
-		error = errno;
-	else if (ftruncate(s->lock_fd, 0) == 0)
-		(void)dprintf(s->lock_fd, "%ld\n", (long)getpid());
-	if (error != 0 && fd != -1)
+	if (dprintf(fd, "%s%012d\n%.127s", own.head, 0,
+	    text_or_empty(getenv("PAYONCE_CONTAINER"))) < 0) {
+		const int error = errno;
+
 		(void)unlinkat(own.dir, HOST_LOCK_FILE, 0);
-	fd_close(&fd);
-	return error;
+		return error;
+	}
+	if (ftruncate(s->lock_fd, 0) == 0)
+		(void)dprintf(s->lock_fd, "%ld\n", (long)getpid());
+	return 0;
 }
 
 /*
@@ -200,20 +205,18 @@ create(const struct site *s)
 static bool
 refresh(long long beat)
 {
-	char		 text[HOST_LOCK_MAX];
-	const size_t	 len = strlen(own.head);
-	int		 fd = openat(own.dir, HOST_LOCK_FILE,
-			    O_RDWR | O_CLOEXEC);
-	const ssize_t	 n = fd != -1 ? read(fd, text, len) : -1;
-	const bool	 is_ours = n == -1 ? errno != ENOENT :
-			    (size_t)n == len &&
-			    memcmp(text, own.head, len) == 0;
+	SCOPED_FD int fd = openat(own.dir, HOST_LOCK_FILE, O_RDWR | O_CLOEXEC);
+	char text[HOST_LOCK_MAX];
+	const size_t len = strlen(own.head);
+	ssize_t n;
 
-	if (is_ours && n != -1)
-		(void)!write(fd, text, (size_t)snprintf(text, sizeof(text),
-		    "%012lld\n", beat));
-	fd_close(&fd);
-	return is_ours;
+	if (fd == -1 || (n = read(fd, text, len)) == -1)
+		return errno != ENOENT;
+	if ((size_t)n != len || memcmp(text, own.head, len) != 0)
+		return false;
+	(void)!write(fd, text, (size_t)snprintf(text, sizeof(text), "%012lld\n",
+	    beat));
+	return true;
 }
 
 /*

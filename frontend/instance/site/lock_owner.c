@@ -11,10 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/fdutil.h"
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/instance/site/host_lock.h"
 #include "frontend/instance/site/site.h"
 #include "frontend/lib/report/report.h"
@@ -24,27 +24,24 @@ enum { TEXT_MAX = 512, BEATING_MS = 1500 };
 const char *
 lock_owner_machine(void)
 {
-	static char	 text[96];
-	struct stat	 net = { .st_ino = 0 };
-	char		*boot = directory_read_in("/proc/sys/kernel/random",
-			    "boot_id", TEXT_MAX);
+	static char text[96];
+	struct stat net = {};
+	SCOPED_TEXT char *boot = directory_read_in("/proc/sys/kernel/random",
+	    "boot_id", TEXT_MAX);
 
 	(void)stat("/proc/self/ns/net", &net);
-	(void)snprintf(text, sizeof(text), "%.36s %llu", boot != NULL ? boot :
-	    "", (unsigned long long)net.st_ino);
-	mem_free(boot);
+	(void)snprintf(text, sizeof(text), "%.36s %llu", text_or_empty(boot),
+	    (unsigned long long)net.st_ino);
 	return text;
 }
 
 static long long
 find_locker(const char *state)
 {
-	char		*text = directory_read_in(state, SITE_LOCK, TEXT_MAX);
-	const char	*at = text != NULL ? text : "";
-	const long long	 pid = num_take(&at);
+	SCOPED_TEXT char *text = directory_read_in(state, SITE_LOCK, TEXT_MAX);
+	const char *at = text_or_empty(text);
 
-	mem_free(text);
-	return pid;
+	return num_take(&at);
 }
 
 /* Whether the counter has changed between recent calls. */
@@ -65,23 +62,19 @@ is_beating(long long beat)
 enum lock_owner
 lock_owner_find(const char *state, char ret_host[HOST_NAME_MAX + 1])
 {
-	char			*lock = directory_read_in(state, SITE_LOCK,
-				    TEXT_MAX);
-	const char		*locker = lock != NULL ? lock : "";
-	const long long		 pid = num_take(&locker);
-	struct host_lock	 c;
+	const long long pid = find_locker(state);
+	struct host_lock c;
 
-	mem_free(lock);
 	if (!host_lock_read(state, &c) || (c.pid != 0 && c.pid != pid))
 		return LOCK_OWNER_UNKNOWN;
 	(void)strlcpy(ret_host, c.host, HOST_NAME_MAX + 1);
 	if (c.pid == 0)
 		return LOCK_OWNER_HERE;
-	if (c.is_foreign)
-		return is_beating(c.beat) ? LOCK_OWNER_ELSEWHERE :
-		    LOCK_OWNER_HERE;
-	return kill((pid_t)c.pid, 0) == 0 || errno != ESRCH ? LOCK_OWNER_HERE :
-	    LOCK_OWNER_UNKNOWN;
+	if (c.is_foreign && is_beating(c.beat))
+		return LOCK_OWNER_ELSEWHERE;
+	if (!c.is_foreign && kill((pid_t)c.pid, 0) != 0 && errno == ESRCH)
+		return LOCK_OWNER_UNKNOWN;
+	return LOCK_OWNER_HERE;
 }
 
 /* The record may come from anyone, so only a plain name enters the command. */
@@ -95,20 +88,19 @@ advise_stop(const char *state)
 	    c.container, FNM_EXTMATCH) == 0)
 		(void)fprintf(stderr, "  This stops that container, once it "
 		    "has saved what it has paid for:\n    %s stop %s\n",
-		    engine != NULL ? engine : "docker", c.container);
+		    text_or(engine, "docker"), c.container);
 }
 
 int
 lock_owner_refuse_host(const struct cli *cli, const char *state,
     const char *host)
 {
-	char	*shown = term_clean(host);
+	SCOPED_TEXT char *shown = term_clean(host);
 
 	cli_fail(cli, "run this command there, or let that end. "
 	    SITE_OTHER_STATE, "%s is in use by another host or container, %s",
-	    state, shown != NULL ? shown : "");
+	    state, shown);
 	advise_stop(state);
-	mem_free(shown);
 	return EXIT_CODE_FAILED;
 }
 
@@ -123,7 +115,7 @@ lock_owner_refuse_release(const struct cli *cli, const char *state,
 	else
 		cli_fail(cli, "let its commands end. " SITE_OTHER_STATE,
 		    "%s is in use by another release of payonce%s%s, as "
-		    "process %lld", state, release != NULL ? ", " : "",
-		    release != NULL ? release : "", find_locker(state));
+		    "process %lld", state, text_if(release != NULL, ", "),
+		    text_or_empty(release), find_locker(state));
 	return EXIT_CODE_FAILED;
 }

@@ -13,12 +13,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/instance/site/requirements.h"
 #include "frontend/instance/site/site.h"
 #include "frontend/lib/report/report.h"
@@ -48,11 +50,11 @@ number_at(const char *text)
 static int
 ask_version(const char *bin)
 {
-	char	 path[SITE_PATH_MAX], *text = NULL;
-	int	 out[2], version = 0;
-	pid_t	 pid;
+	SCOPED_TEXT char *path = mem_printf("%s/postgres", bin);
+	SCOPED_TEXT char *text = NULL;
+	int out[2], version = 0;
+	pid_t pid;
 
-	(void)snprintf(path, sizeof(path), "%s/postgres", bin);
 	if (access(path, X_OK) != 0 || pipe2(out, O_CLOEXEC) != 0)
 		return 0;
 	(void)fflush(stdout);
@@ -68,48 +70,49 @@ ask_version(const char *bin)
 	if (pid != -1)
 		(void)waitpid(pid, NULL, 0);
 	fd_close(&out[0]);
-	mem_free(text);
 	return version;
 }
 
-/* Takes bin.  Returns its real path if it has that version, where 0 is any. */
+/* The real path of bin if its server has that version, where 0 is any. */
 static char *
-if_version(char *bin, int wanted)
+if_version(const char *bin, int wanted)
 {
-	char		 real[PATH_MAX];
-	const int	 version = bin != NULL && realpath(bin, real) != NULL ?
-			    ask_version(real) : 0;
+	char real[PATH_MAX];
 
-	mem_free(bin);
-	return version > 0 && (wanted == 0 || version == wanted) ?
-	    mem_strdup(real) : NULL;
+	if (bin == NULL || realpath(bin, real) == NULL)
+		return NULL;
+
+	const int version = ask_version(real);
+
+	if (version <= 0 || (wanted != 0 && version != wanted))
+		return NULL;
+	return mem_strdup(real);
 }
 
 /* The newest, or the wanted one, of directories that have it in their names. */
 static char *
 find_numbered(const char *before, const char *more, int wanted)
 {
-	char	*bin, *initdb = NULL;
+	for (int v = NEWEST; v >= OLDEST; v--) {
+		SCOPED_TEXT char *bin = mem_printf("%s%s%d/bin", before, more,
+		    v);
+		SCOPED_TEXT char *initdb = mem_printf("%s/initdb", bin);
 
-	for (int v = NEWEST; v >= OLDEST && initdb == NULL; v--) {
-		bin = mem_printf("%s%s%d/bin/initdb", before, more, v);
-		if (bin != NULL && (wanted == 0 || v == wanted) &&
-		    access(bin, X_OK) == 0)
-			initdb = bin;
-		else
-			mem_free(bin);
+		if ((wanted == 0 || v == wanted) && access(initdb, X_OK) == 0)
+			return scope_take(&bin);
 	}
-	if (initdb != NULL)
-		*strrchr(initdb, '/') = '\0';
-	return initdb;
+	return NULL;
 }
 
 static char *
 find_on_path(int wanted)
 {
-	const char	*path = getenv("PATH");
-	char		*initdb = path != NULL ? place_search(path, "initdb",
-			    X_OK) : NULL;
+	const char *path = getenv("PATH");
+
+	if (path == NULL)
+		return NULL;
+
+	SCOPED_TEXT char *initdb = place_search(path, "initdb", X_OK);
 
 	if (initdb != NULL)
 		*strrchr(initdb, '/') = '\0';
@@ -120,9 +123,8 @@ find_on_path(int wanted)
 static char *
 find_server(const struct site *s, int wanted)
 {
-	const char	*env = getenv("PAYONCE_PG_BIN");
-	char		*bin = env != NULL ? if_version(mem_strdup(env),
-			    wanted) : NULL;
+	const char *env = getenv("PAYONCE_PG_BIN");
+	char *bin = if_version(env, wanted);
 
 	if (env != NULL && wanted == 0)
 		return bin;
@@ -134,18 +136,23 @@ find_server(const struct site *s, int wanted)
 		bin = find_numbered("/usr", "/pgsql-", wanted);
 	if (bin == NULL)
 		bin = find_on_path(wanted);
-	return bin != NULL || wanted == 0 ? bin :
-	    if_version(directory_read(s, "pg.bin"), wanted);
+	if (bin != NULL || wanted == 0)
+		return bin;
+
+	SCOPED_TEXT char *last = directory_read(s, "pg.bin");
+
+	return if_version(last, wanted);
 }
 
 static int
 fail_no_server(const struct site *s, int wanted)
 {
+	const char *top = s->user != NULL ? "/opt" : "~";
+
 	if (wanted == 0) {
 		cli_fail(s->cli, "apt-get install postgresql, or name its "
-		    "directory in PAYONCE_PG_BIN",
-		    "initdb of PostgreSQL was not "
-		    "found, or this user may not run it");
+		    "directory in PAYONCE_PG_BIN", "initdb of PostgreSQL was "
+		    "not found, or this user may not run it");
 		return EXIT_CODE_FAILED;
 	}
 	cli_fail(s->cli, NULL, "%s needs PostgreSQL %d, which is not "
@@ -156,8 +163,7 @@ fail_no_server(const struct site *s, int wanted)
 	    "    micromamba create -y -p %s/postgresql-%d -c conda-forge "
 	    "postgresql=%d\n"
 	    "    export PAYONCE_PG_BIN=%s/postgresql-%d/bin", s->dir, wanted,
-	    wanted, s->user != NULL ? "/opt" : "~", wanted, wanted,
-	    s->user != NULL ? "/opt" : "~", wanted);
+	    wanted, top, wanted, wanted, top, wanted);
 	return EXIT_CODE_FAILED;
 }
 
@@ -165,40 +171,36 @@ fail_no_server(const struct site *s, int wanted)
 static int
 find_process(const struct site *s, const char *name)
 {
-	char		 path[SITE_PATH_MAX], *command;
-	struct stat	 data, cwd;
-	glob_t		 g;
-	int		 pid = 0, candidate;
+	SCOPED(globfree) glob_t g = {};
+	char path[SITE_PATH_MAX];
+	struct stat data, cwd;
 
 	if (stat(directory_path(s, name, path), &data) != 0 ||
 	    glob("/proc/[1-9]*", GLOB_NOSORT, NULL, &g) != 0)
 		return 0;
-	for (size_t i = 0; i < g.gl_pathc && pid == 0; i++) {
-		candidate = number_at(g.gl_pathv[i] + strlen("/proc/"));
-		(void)snprintf(path, sizeof(path), "/proc/%d/cwd", candidate);
+	for (size_t i = 0; i < g.gl_pathc; i++) {
+		const int pid = number_at(g.gl_pathv[i] + strlen("/proc/"));
+		SCOPED_TEXT char *command = NULL;
+
+		(void)snprintf(path, sizeof(path), "/proc/%d/cwd", pid);
 		if (stat(path, &cwd) != 0 || cwd.st_dev != data.st_dev ||
 		    cwd.st_ino != data.st_ino)
 			continue;
-		(void)snprintf(path, sizeof(path), "/proc/%d/comm", candidate);
-		command = NULL;
+		(void)snprintf(path, sizeof(path), "/proc/%d/comm", pid);
 		if (fd_read_file(path, OUTPUT_MAX, &command, NULL) == 0 &&
 		    (strcmp(command, "postgres\n") == 0 ||
 		    strcmp(command, "postmaster\n") == 0))
-			pid = candidate;
-		mem_free(command);
+			return pid;
 	}
-	globfree(&g);
-	return pid;
+	return 0;
 }
 
 static bool
 has_status(const struct site *s, const char *line)
 {
-	char		*text = directory_read(s, "pg/postmaster.pid");
-	const bool	 is_so = text != NULL && strstr(text, line) != NULL;
+	SCOPED_TEXT char *text = directory_read(s, "pg/postmaster.pid");
 
-	mem_free(text);
-	return is_so;
+	return text != NULL && strstr(text, line) != NULL;
 }
 
 /* The server of a killed predecessor may still be shutting down. */
@@ -255,12 +257,12 @@ lock_cluster(struct site *s)
 static int
 note_server(const struct site *s, const char *bin)
 {
-	char	 link[SITE_PATH_MAX], home[SITE_PATH_MAX];
-	char	*old = directory_read(s, "pg.bin");
-	int	 rc = old != NULL && strcmp(old, bin) == 0 ? 0 :
-		    directory_write(s, "pg.bin", bin);
+	SCOPED_TEXT char *old = directory_read(s, "pg.bin");
+	char link[SITE_PATH_MAX], home[SITE_PATH_MAX];
+	int rc = 0;
 
-	mem_free(old);
+	if (old == NULL || strcmp(old, bin) != 0)
+		rc = directory_write(s, "pg.bin", bin);
 	(void)unlink(directory_path(s, "postgresql", link));
 	(void)snprintf(home, sizeof(home), "%s/../../../../share/payonce/"
 	    "bundle-id", bin);
@@ -275,7 +277,8 @@ note_server(const struct site *s, const char *bin)
 static int
 run_initdb(struct site *s, const char *bin, const char *data)
 {
-	int	 fd = -1, status;
+	SCOPED_FD int fd = -1;
+	int status;
 
 	if (getpwuid(geteuid()) == NULL &&
 	    (fd = memfd_create("nameless", MFD_CLOEXEC)) != -1 &&
@@ -286,7 +289,6 @@ run_initdb(struct site *s, const char *bin, const char *data)
 	    "--locale=C.UTF-8", bin, data));
 	mem_free(s->preload);
 	s->preload = NULL;
-	fd_close(&fd);
 	return status;
 }
 
@@ -323,56 +325,50 @@ has_started(struct site *s)
 static void
 make_database(const struct site *s)
 {
-	/* libpq takes the last one of two names */
-	char		*conninfo = mem_printf("%s dbname=postgres",
-			    s->conninfo);
-	PGconn		*db = conninfo == NULL ? NULL : PQconnectdb(conninfo);
-	PGresult	*res = PQexec(db, "SELECT 1 FROM pg_database WHERE "
-			    "datname = 'payonce'");
+	/* Of two names, libpq takes the last. */
+	SCOPED_TEXT char *conninfo = mem_printf("%s dbname=postgres",
+	    s->conninfo);
+	PGconn *db = PQconnectdb(conninfo);
+	SCOPED_ROWS PGresult *res = PQexec(db, "SELECT 1 FROM pg_database "
+	    "WHERE datname = 'payonce'");
+	SCOPED_ROWS PGresult *created = NULL;
+	bool is_there = PQresultStatus(res) == PGRES_TUPLES_OK;
 
-	if (PQresultStatus(res) == PGRES_TUPLES_OK && PQntuples(res) == 0) {
-		PQclear(res);
-		res = PQexec(db, "CREATE DATABASE payonce");
+	if (is_there && PQntuples(res) == 0) {
+		created = PQexec(db, "CREATE DATABASE payonce");
+		is_there = PQresultStatus(created) == PGRES_COMMAND_OK;
 	}
-	if (PQresultStatus(res) != PGRES_TUPLES_OK &&
-	    PQresultStatus(res) != PGRES_COMMAND_OK)
+	if (!is_there)
 		cli_fail(s->cli, NULL, "the database: %s", PQerrorMessage(db));
-	PQclear(res);
 	PQfinish(db);
-	mem_free(conninfo);
 }
 
 /* It changes with this build's SQL, and with any definition or grant. */
 static char *
 read_stamp(struct cli *cli)
 {
-	PGresult	*res = db_try(cli, sql_schema_stamp, 1,
-			    (const char *[]){ sql_checksum });
-	char		*stamp = PQntuples(res) == 1 ?
-			    mem_strdup(PQgetvalue(res, 0, 0)) : NULL;
+	SCOPED_ROWS PGresult *res = db_try(cli, sql_schema_stamp, 1,
+	    (const char *[]){ sql_checksum });
 
-	PQclear(res);
-	return stamp;
+	if (PQntuples(res) != 1)
+		return NULL;
+	return mem_strdup(PQgetvalue(res, 0, 0));
 }
 
 /* If so, the database is open. */
 static bool
 is_migrated(const struct site *s)
 {
-	char	*old = directory_read(s, STAMP), *now = NULL;
-	char	*next = NULL, *why = NULL;
-	bool	 is_same;
+	SCOPED_TEXT char *old = directory_read(s, STAMP);
+	SCOPED_TEXT char *now = NULL, *next = NULL, *why = NULL;
 
-	if (old != NULL && db_connect(s->cli, s->conninfo, NULL, &next,
-	    &why) == 0)
+	if (old != NULL &&
+	    db_connect(s->cli, s->conninfo, NULL, &next, &why) == 0)
 		now = read_stamp(s->cli);
-	if (!(is_same = now != NULL && strcmp(old, now) == 0))
-		db_close(s->cli);
-	mem_free(old);
-	mem_free(now);
-	mem_free(next);
-	mem_free(why);
-	return is_same;
+	if (now != NULL && strcmp(old, now) == 0)
+		return true;
+	db_close(s->cli);
+	return false;
 }
 
 /*
@@ -382,25 +378,28 @@ is_migrated(const struct site *s)
 static int
 migrate(struct site *s)
 {
-	struct cli	*cli = s->cli;
-	char		*error = NULL, *stamp = NULL;
-	int		 applied = 0, rc;
+	struct cli *cli = s->cli;
+	SCOPED_TEXT char *error = NULL;
+	int applied = 0;
 
 	cli->conf_path = NULL;
 	cli->conninfo = s->conninfo;
 	if (is_migrated(s))
 		return 0;
 	make_database(s);
-	if ((rc = db_open(cli)) != 0)
-		return rc;
-	if ((rc = migrate_run(cli->db, &applied, &error)) != 0)
-		cli_fail(cli, NULL, "the schema: %s", error != NULL ? error :
-		    "out of memory");
-	else if ((stamp = read_stamp(cli)) != NULL)
+	if (db_open(cli) != 0)
+		return EXIT_CODE_FAILED;
+	if (migrate_run(cli->db, &applied, &error) != 0) {
+		cli_fail(cli, NULL, "the schema: %s",
+		    text_or(error, "out of memory"));
+		return EXIT_CODE_FAILED;
+	}
+
+	SCOPED_TEXT char *stamp = read_stamp(cli);
+
+	if (stamp != NULL)
 		(void)fd_replace_file(s->dir, STAMP, stamp);
-	mem_free(stamp);
-	mem_free(error);
-	return rc == 0 ? 0 : EXIT_CODE_FAILED;
+	return 0;
 }
 
 /*
@@ -408,33 +407,40 @@ migrate(struct site *s)
  * on, in a sandbox too, because payonce's guarantees rest on it.  Old
  * segments of the log are removed, so a stopped instance keeps only one or two.
  */
+static int
+start_server(struct site *s, const char *bin)
+{
+	const char *memory = access("/dev/shm", W_OK) == 0 ? "posix" : "mmap";
+
+	if (child_start(s, CHILD_POSTGRES, mem_printf("%s/postgres\n"
+	    "-D\n%s/pg\n-c\nlisten_addresses=\n-c\nport=5432\n"
+	    "-c\nunix_socket_directories=%s\n"
+	    "-c\nunix_socket_permissions=0700\n"
+	    "-c\nshared_buffers=32MB\n"
+	    "-c\ndynamic_shared_memory_type=%s\n"
+	    "-c\nmax_connections=400\n-c\nwal_recycle=off\n"
+	    "-c\npayonce.is_private=%s", bin, s->dir, s->run_dir, memory,
+	    s->is_real ? "on" : "off")) != 0)
+		return EXIT_CODE_FAILED;
+	return child_await(s, CHILD_POSTGRES, RESTARTS_MAX, has_started);
+}
+
 int
 postgres_start(struct site *s)
 {
-	char		*text = directory_read(s, "pg/PG_VERSION");
-	const int	 wanted = number_at(text);
-	char		*bin = find_server(s, wanted);
-	int		 rc = bin == NULL ? fail_no_server(s, wanted) : 0;
+	SCOPED_TEXT char *text = directory_read(s, "pg/PG_VERSION");
+	const int wanted = number_at(text);
+	SCOPED_TEXT char *bin = find_server(s, wanted);
 
-	if (rc == 0 && (rc = await_former(s)) == 0 &&
-	    (rc = needs_shared_memory(s->cli)) == 0 &&
-	    (rc = note_server(s, bin)) == 0 &&
-	    (rc = make_cluster(s, bin)) == 0 && (rc = lock_cluster(s)) == 0)
-		rc = child_start(s, CHILD_POSTGRES, mem_printf("%s/postgres\n"
-		    "-D\n%s/pg\n-c\nlisten_addresses=\n-c\nport=5432\n"
-		    "-c\nunix_socket_directories=%s\n"
-		    "-c\nunix_socket_permissions=0700\n"
-		    "-c\nshared_buffers=32MB\n"
-		    "-c\ndynamic_shared_memory_type=%s\n"
-		    "-c\nmax_connections=400\n-c\nwal_recycle=off\n"
-		    "-c\npayonce.is_private=%s", bin, s->dir, s->run_dir,
-		    access("/dev/shm", W_OK) == 0 ? "posix" : "mmap",
-		    s->is_real ? "on" : "off"));
-	if (rc == 0)
-		rc = child_await(s, CHILD_POSTGRES, RESTARTS_MAX, has_started);
-	mem_free(text);
-	mem_free(bin);
-	return rc != 0 ? rc : migrate(s);
+	if (bin == NULL)
+		return fail_no_server(s, wanted);
+	if (await_former(s) != 0 || needs_shared_memory(s->cli) != 0)
+		return EXIT_CODE_FAILED;
+	if (note_server(s, bin) != 0 || make_cluster(s, bin) != 0)
+		return EXIT_CODE_FAILED;
+	if (lock_cluster(s) != 0 || start_server(s, bin) != 0)
+		return EXIT_CODE_FAILED;
+	return migrate(s);
 }
 
 /* A backend answers for a moment after its postmaster was killed. */

@@ -8,9 +8,10 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <unistd.h>
 
-#include "common/fdutil.h"
+#include "common/scope.h"
 #include "frontend/instance/site/site.h"
 
 static void
@@ -21,16 +22,15 @@ repair_cluster(const struct site *s)
 	    "pg_notify", "pg_replslot", "pg_serial", "pg_snapshots", "pg_stat",
 	    "pg_stat_tmp", "pg_tblspc", "pg_twophase",
 	    "pg_wal/archive_status" };
-	char	 path[SITE_PATH_MAX];
-	int	 fd = open(directory_path(s, "pg", path), O_RDONLY |
-		    O_DIRECTORY | O_CLOEXEC);
+	char path[SITE_PATH_MAX];
+	SCOPED_FD int fd = open(directory_path(s, "pg", path),
+	    O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd == -1)
 		return;
 	(void)fchmod(fd, 0700);
-	for (size_t i = 0; i < sizeof(empty) / sizeof(*empty); i++)
+	for (size_t i = 0; i < countof(empty); i++)
 		(void)mkdirat(fd, empty[i], 0700);
-	fd_close(&fd);
 }
 
 static void

@@ -10,8 +10,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/instance/instance.h"
 #include "frontend/instance/site/site.h"
@@ -22,9 +24,12 @@
 #define WARNED		"run/network-warning"
 #define NO_SANDBOX	"'sandbox = no'"
 
+/* l is read only if is_lacking. */
 static int
-refuse(const struct cli *cli, const struct lack *l)
+refuse_if(bool is_lacking, const struct cli *cli, const struct lack *l)
 {
+	if (!is_lacking)
+		return 0;
 	cli_fail(cli, l->next, "%s; nothing was sent", l->cause);
 	return EXIT_CODE_FAILED;
 }
@@ -32,63 +37,61 @@ refuse(const struct cli *cli, const struct lack *l)
 int
 needs_proc(const struct cli *cli)
 {
-	struct lack	 l;
+	struct lack l;
 
-	return lacks_proc(&l) ? refuse(cli, &l) : 0;
+	return refuse_if(lacks_proc(&l), cli, &l);
 }
 
 int
 needs_timer(const struct cli *cli)
 {
-	struct lack	 l;
+	struct lack l;
 
-	return lacks_timer(&l) ? refuse(cli, &l) : 0;
+	return refuse_if(lacks_timer(&l), cli, &l);
 }
 
 int
 needs_shared_memory(const struct cli *cli)
 {
-	struct lack	 l;
+	struct lack l;
 
-	return lacks_shared_memory(&l) ? refuse(cli, &l) : 0;
+	return refuse_if(lacks_shared_memory(&l), cli, &l);
 }
 
 int
 needs_certificates(const struct cli *cli)
 {
-	struct lack	 l;
+	struct lack l;
 
-	return lacks_certificates(trust_system_file(), &l) ? refuse(cli, &l) :
-	    0;
+	return refuse_if(lacks_certificates(trust_system_file(), &l), cli, &l);
 }
 
 /* The line is added to the settings, since a new file would drop a budget. */
 int
 needs_seccomp(const struct site *s, const char *text, const char *path)
 {
-	struct conf	*conf;
-	struct lack	 l;
-	char		 remembered[SITE_PATH_MAX], *file;
-	bool		 is_sandboxed;
+	struct lack l;
 
 	if (!lacks_seccomp(&l))
 		return 0;
-	conf = instance_load_conf(&(struct instance){ .state = s->dir }, text);
-	is_sandboxed = conf != NULL && conf->is_sandboxed;
-	conf_free(&conf);
+
+	SCOPED(conf_free) struct conf *conf = instance_load_conf(
+	    &(struct instance){ .state = s->dir }, text);
+	char remembered[SITE_PATH_MAX];
+	SCOPED_TEXT char *file = words_quote(text_or(path,
+	    directory_path(s, "settings.conf", remembered)));
+
 	/* Settings that do not load are reported later. */
-	if (!is_sandboxed)
+	if (conf == NULL || !conf->is_sandboxed)
 		return 0;
-	if ((file = words_quote(path != NULL ? path : directory_path(s,
-	    "settings.conf", remembered))) != NULL)
+	if (file != NULL)
 		cli_fail(s->cli, NULL, "%s; nothing was sent\n"
 		    "  next: use a build for this processor; or, to run "
 		    "without that protection, enter this and repeat the "
 		    "command%s:\n"
 		    "    grep -qsx " NO_SANDBOX " %s || printf '\\n%%s\\n' "
-		    NO_SANDBOX " >>%s", l.cause, text != NULL && path == NULL ?
-		    " without --settings" : "", file, file);
-	mem_free(file);
+		    NO_SANDBOX " >>%s", l.cause, text_if(text != NULL &&
+		    path == NULL, " without --settings"), file, file);
 	return EXIT_CODE_FAILED;
 }
 
@@ -122,32 +125,36 @@ find_state_home(void)
 		return mem_strdup("/var/lib");
 	if (geteuid() != 0 && home != NULL && access(home, W_OK) == 0 &&
 	    is_fit(home)) {
-		char	*usual = mem_printf("%s/.local/state", home);
+		SCOPED_TEXT char *usual = mem_printf("%s/.local/state", home);
 
-		if (usual != NULL && is_fit(usual))
-			return usual;
-		mem_free(usual);
+		if (is_fit(usual))
+			return scope_take(&usual);
 	}
-	return access("/var/tmp", W_OK) == 0 && is_fit("/var/tmp") ?
-	    mem_printf("/var/tmp/payonce-%lu", (unsigned long)geteuid()) : NULL;
+	if (access("/var/tmp", W_OK) != 0 || !is_fit("/var/tmp"))
+		return NULL;
+	return mem_printf("/var/tmp/payonce-%lu", (unsigned long)geteuid());
 }
 
 /* A state that has a database is copied, or its calls would be bought again. */
 static void
 advise_move(const char *state, const char *home)
 {
-	struct instance	 usual = { .state = NULL };
-	const char	*name = strrchr(state, '/');
-	char		*cluster = mem_printf("%s/pg", state), *target;
-	bool		 is_usual;
+	struct instance usual = {};
+	const bool is_usual = opts_find("state") == NULL &&
+	    instance_default_state(&usual, "") &&
+	    strncmp(state, usual.state, strlen(usual.state)) == 0;
+	const char *name = state;
 
-	is_usual = opts_find("state") == NULL && instance_default_state(&usual,
-	    "") && strncmp(state, usual.state, strlen(usual.state)) == 0;
-	name = is_usual ? state + strlen(usual.state) : name != NULL ?
-	    name + 1 : state;
-	target = mem_printf("%s/payonce/%s%s", home, is_usual ? "" : "moved-",
-	    name);
-	if (target != NULL && cluster != NULL && access(cluster, F_OK) == 0) {
+	if (is_usual)
+		name += strlen(usual.state);
+	else if (strchr(state, '/') != NULL)
+		name = strrchr(state, '/') + 1;
+
+	SCOPED_TEXT char *cluster = mem_printf("%s/pg", state);
+	SCOPED_TEXT char *target = mem_printf("%s/payonce/%s%s", home,
+	    text_if(!is_usual, "moved-"), name);
+
+	if (access(cluster, F_OK) == 0) {
 		(void)fputs("    test -e", stderr);
 		again_print_word(stderr, target);
 		(void)fputs(" || { mkdir -p", stderr);
@@ -157,32 +164,33 @@ advise_move(const char *state, const char *home)
 		again_print_word(stderr, target);
 		(void)fputs("; }\n", stderr);
 	}
-	mem_free(cluster);
-	if (is_usual) {
-		mem_free(target);
-		if ((target = mem_printf("XDG_STATE_HOME=%s", home)) != NULL) {
-			(void)fputs("    export", stderr);
-			again_print_word(stderr, target);
-			(void)fputc('\n', stderr);
-		}
+	if (!is_usual) {
+		again_print(stderr, &(struct again){ .is_whole = true,
+		    .option = "--state", .value = target,
+		    .dropped = "--state" });
+		return;
 	}
-	again_print(stderr, &(struct again){ .is_whole = true,
-	    .option = is_usual ? NULL : "--state",
-	    .value = is_usual ? NULL : target,
-	    .dropped = is_usual ? NULL : "--state" });
-	mem_free(target);
+
+	SCOPED_TEXT char *variable = mem_printf("XDG_STATE_HOME=%s", home);
+
+	(void)fputs("    export", stderr);
+	again_print_word(stderr, variable);
+	(void)fputc('\n', stderr);
+	again_print(stderr, &(struct again){ .is_whole = true });
 }
 
 int
 needs_directory(const struct cli *cli, const char *state)
 {
-	struct lack	 l;
-	char		*home;
+	struct lack l;
 
 	if (!needs_other_directory(state, &l))
 		return 0;
 	cli_fail(cli, NULL, "%s; nothing was sent", l.cause);
-	if ((home = find_state_home()) == NULL) {
+
+	SCOPED_TEXT char *home = find_state_home();
+
+	if (home == NULL) {
 		(void)fputs("  next: set XDG_STATE_HOME or --state to a "
 		    "directory on a local Linux file system. None was found; "
 		    "in a container, mount a named volume, and allow flock and "
@@ -191,10 +199,9 @@ needs_directory(const struct cli *cli, const char *state)
 	}
 	(void)fprintf(stderr, "  next: keep the state on a local Linux file "
 	    "system, in a container on a named volume, and use that from now "
-	    "on. For example%s:\n", strncmp(home, "/var/tmp/", 9) == 0 ?
-	    ", if your system does not clean /var/tmp" : "");
+	    "on. For example%s:\n", text_if(strncmp(home, "/var/tmp/", 9) == 0,
+	    ", if your system does not clean /var/tmp"));
 	advise_move(state, home);
-	mem_free(home);
 	return EXIT_CODE_FAILED;
 }
 

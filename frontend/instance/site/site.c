@@ -12,10 +12,12 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/lib/report/report.h"
 #include "frontend/lib/server/service.h"
 
@@ -36,11 +38,8 @@ site_new(struct cli *cli)
 int
 site_open(struct site *s, const char *dir)
 {
-	int	 rc;
-
-	if ((rc = directory_take(s, dir)) != 0 ||
-	    (rc = child_signals(s)) != 0)
-		return rc;
+	if (directory_take(s, dir) != 0 || child_signals(s) != 0)
+		return EXIT_CODE_FAILED;
 	repair_site(s);
 	return place_find(s->cli, &s->place);
 }
@@ -74,9 +73,10 @@ site_put_conf(const struct site *s, struct buf *b)
 	    "/*.conf") != 0)
 		return EXIT_CODE_FAILED;
 	/* A purge by root must leave the receipts to their owner. */
-	return s->is_real && s->user != NULL &&
-	    place_put_setting(b, "user", s->user, "") != 0 ?
-	    EXIT_CODE_FAILED : 0;
+	if (s->is_real && s->user != NULL &&
+	    place_put_setting(b, "user", s->user, "") != 0)
+		return EXIT_CODE_FAILED;
+	return 0;
 }
 
 /*
@@ -138,20 +138,18 @@ site_add_console(struct site *s, int port)
 	s->console_port = port;
 	s->console = mem_printf("http://you:%s@127.0.0.1:%d/", password,
 	    s->console_port);
-	return s->console != NULL ? 0 : EXIT_CODE_FAILED;
+	return 0;
 }
 
 /* It keeps its lock while it waits for the responses to sent requests. */
 bool
 site_has_former(const struct site *s)
 {
-	char	 path[SITE_PATH_MAX];
-	int	 fd = open(directory_path(s, "state/payonced.pid", path),
-		    O_RDWR | O_CLOEXEC);
-	bool	 is_locked = fd != -1 && fd_lock(fd) == PO_EBUSY;
+	char path[SITE_PATH_MAX];
+	SCOPED_FD int fd = open(directory_path(s, "state/payonced.pid", path),
+	    O_RDWR | O_CLOEXEC);
 
-	fd_close(&fd);
-	return is_locked;
+	return fd != -1 && fd_lock(fd) == PO_EBUSY;
 }
 
 #define IS_OWN_HOST	"coalesce(payonce.guest_of(owner), '') = $1"
@@ -171,12 +169,10 @@ is_seen(struct site *s)
 int
 site_start_gateway(struct site *s)
 {
-	char	*program = place_program("payonce-gateway");
-	int	 rc = child_start(s, CHILD_SUPERVISOR, mem_printf("%s\n-c\n%s",
-		    program != NULL ? program : "payonce-gateway", s->conf));
+	SCOPED_TEXT char *program = place_program("payonce-gateway");
 
-	mem_free(program);
-	return rc;
+	return child_start(s, CHILD_SUPERVISOR, mem_printf("%s\n-c\n%s",
+	    text_or(program, "payonce-gateway"), s->conf));
 }
 
 int

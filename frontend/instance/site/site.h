@@ -163,9 +163,9 @@ int	 postgres_await(struct site *);
 
 int	 child_signals(struct site *);	/* blocks them, opens signal_fd */
 /*
- * A command is the program and its words, one a line; both functions take it,
- * and NULL for "no memory".  child_run() waits for the end: its wait status,
- * or -1.  A started child is restarted whenever it ends, until child_stop().
+ * A command is the program and its words, one a line; both functions take it.
+ * child_run() waits for the end, and returns its wait status or -1.
+ * A started child is restarted whenever it ends, until child_stop().
  */
 int	 child_start(struct site *, enum child_index, char *command);
 int	 child_run(const struct site *, const char *log_name, char *command);
