@@ -48,7 +48,7 @@ static bool
 is_redirected(const struct desc *d)
 {
 	static const char *const keys[] = { "base", "vars", "submit.url" };
-	const struct desc_item	*item;
+	const struct desc_item *item;
 
 	for (size_t i = 0; i < countof(keys); i++)
 		if ((item = desc_find(d, keys[i])) != NULL &&
@@ -93,7 +93,7 @@ int
 unserved_check(const struct cli *cli, const struct conf *conf,
     const char *provider, const char *model, const char *settings)
 {
-	const struct desc	*d = conf_find_provider(conf, provider)->desc;
+	const struct desc *d = conf_find_provider(conf, provider)->desc;
 
 	for (size_t i = 0; i < countof(table); i++) {
 		if (!applies(&table[i], d, model))

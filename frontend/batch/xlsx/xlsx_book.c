@@ -1,12 +1,15 @@
 /*
  * xlsx_book.c - opens a workbook: its sheets, shared strings and styles.
  */
+#include <sys/param.h>
+
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include <zip.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
@@ -50,29 +53,31 @@ list_done(struct xlsx_list *l)
 static int
 list_begin_item(struct xlsx_list *l)
 {
-	const uint32_t	 at = (uint32_t)buf_left(&l->text) + 1;
+	const uint32_t at = (uint32_t)buf_left(&l->text) + 1;
 
-	return buf_putc(&l->text, '\0') != 0 ? PO_ENOMEM :
-	    buf_put(&l->offsets, &at, sizeof(at));
+	if (buf_putc(&l->text, '\0') != 0)
+		return PO_ENOMEM;
+	return buf_put(&l->offsets, &at, sizeof(at));
 }
 
 const char *
 xlsx_list_at(const struct xlsx_list *l, const char *number)
 {
-	const uint32_t	*offsets = (const void *)l->offsets.data;
-	int64_t		 n;
+	const uint32_t *offsets = (const void *)l->offsets.data;
+	int64_t n;
 
-	return num_parse_i64(number, 0, INT32_MAX, &n) == 0 && (size_t)n <
-	    buf_left(&l->offsets) / sizeof(*offsets) ?
-	    buf_text(&l->text) + offsets[n] : NULL;
+	if (num_parse_i64(number, 0, INT32_MAX, &n) != 0 ||
+	    (size_t)n >= buf_left(&l->offsets) / sizeof(*offsets))
+		return NULL;
+	return buf_text(&l->text) + offsets[n];
 }
 
 static void
 on_link(void *arg, const char *name, const char **attributes)
 {
-	struct opening	*o = arg;
-	const char	*target = xlsx_attribute(attributes, "Target");
-	struct link	 l = { .id = "" };
+	struct opening *o = arg;
+	const char *target = xlsx_attribute(attributes, "Target");
+	struct link l = { .id = "" };
 
 	if (strcmp(name, "Relationship") != 0)
 		return;
@@ -83,7 +88,7 @@ on_link(void *arg, const char *name, const char **attributes)
 		target += 2;
 	if (strncmp(target, "../", 3) == 0)
 		target += 2;
-	(void)strlcpy(l.path, *target == '/' ? "" : o->dir, sizeof(l.path));
+	(void)strlcpy(l.path, text_if(*target != '/', o->dir), sizeof(l.path));
 	(void)strlcat(l.path, target + (*target == '/'), sizeof(l.path));
 	/* Some programs write the whole path without its leading slash. */
 	if (!xlsx_has_part(o->book, l.path) && xlsx_has_part(o->book, target))
@@ -109,26 +114,26 @@ find_link(const struct opening *o, const char *type, const char *id)
 static void
 take_sheet(struct opening *o, const char **attributes)
 {
-	struct xlsx_book	*b = o->book;
-	const char		*name = xlsx_attribute(attributes, "name");
-	const char		*state = xlsx_attribute(attributes, "state");
-	const char		*path = find_link(o, "worksheet",
-				    xlsx_attribute(attributes, "id"));
-	const size_t		 len = strlen(b->report->sheets);
-	const bool		 is_first = b->report->nsheets == 0;
-	const bool		 is_hidden = strcasestr(state, "hidden") !=
-				    NULL;
+	struct xlsx_book *b = o->book;
+	const char *name = xlsx_attribute(attributes, "name");
+	const char *state = xlsx_attribute(attributes, "state");
+	const char *path = find_link(o, "worksheet",
+	    xlsx_attribute(attributes, "id"));
+	const size_t len = strlen(b->report->sheets);
+	const bool is_first = b->report->nsheets == 0;
+	const bool is_hidden = strcasestr(state, "hidden") != NULL;
 
 	if (path == NULL)	/* a chart or a macro */
 		return;
 	b->report->nsheets++;
 	(void)snprintf(b->report->sheets + len, sizeof(b->report->sheets) - len,
-	    "%s\"%s\"%s", is_first ? "" : ", ", name, is_hidden ? " (hidden)" :
-	    "");
+	    "%s\"%s\"%s", text_if(!is_first, ", "), name,
+	    text_if(is_hidden, " (hidden)"));
 	if (o->wanted == NULL && is_first && is_hidden)
 		(void)strlcpy(b->report->hidden_sheet, name, XLSX_NAME_MAX);
-	if (b->sheet_path[0] != '\0' || (o->wanted != NULL ?
-	    strcasecmp(name, o->wanted) != 0 : is_hidden))
+	if (b->sheet_path[0] != '\0' || (o->wanted == NULL && is_hidden))
+		return;
+	if (o->wanted != NULL && strcasecmp(name, o->wanted) != 0)
 		return;
 	(void)strlcpy(b->sheet_path, path, sizeof(b->sheet_path));
 	(void)strlcpy(b->report->sheet, name, XLSX_NAME_MAX);
@@ -196,20 +201,20 @@ on_string_text(void *arg, const char *text, size_t len)
 static void
 on_style_start(void *arg, const char *name, const char **attributes)
 {
-	struct opening	*o = arg;
-	int64_t		 id = 0;
+	struct opening *o = arg;
+	int64_t id = 0;
 
 	(void)num_parse_i64(xlsx_attribute(attributes, "numFmtId"), 0,
 	    FORMAT_IDS - 1, &id);
 	o->is_in_formats |= strcmp(name, "numFmts") == 0;
 	o->is_in_styles |= strcmp(name, "cellXfs") == 0;
 	if (o->is_in_formats && strcmp(name, "numFmt") == 0) {
-		o->last_id = id > o->last_id ? id : o->last_id;
+		const char *code = xlsx_attribute(attributes, "formatCode");
+
+		o->last_id = MAX(id, o->last_id);
 		mem_free(o->codes[id]);
-		if ((o->codes[id] = mem_strndup(xlsx_attribute(attributes,
-		    "formatCode"), strnlen(xlsx_attribute(attributes,
-		    "formatCode"), XLSX_CODE_MAX - 1))) == NULL)
-			check_room(o, PO_ENOMEM, TOO_MANY_STYLES);
+		o->codes[id] = mem_strndup(code,
+		    strnlen(code, XLSX_CODE_MAX - 1));
 	} else if (o->is_in_styles && strcmp(name, "xf") == 0) {
 		check_room(o, buf_put(&o->style_ids, &id, sizeof(id)),
 		    TOO_MANY_STYLES);
@@ -228,22 +233,22 @@ on_style_end(void *arg, const char *name)
 static void
 read_styles(struct opening *o, const char *path)
 {
-	struct xlsx_book	*b = o->book;
-	const int64_t		*ids;
+	struct xlsx_book *b = o->book;
 
-	if ((o->codes = mem_array(FORMAT_IDS, sizeof(*o->codes))) == NULL) {
-		(void)xlsx_fail(b, PO_ENOMEM, "out of memory");
-		return;
-	}
+	o->codes = mem_array(FORMAT_IDS, sizeof(*o->codes));
 	(void)xlsx_parse(b, path, &(struct xlsx_handlers){ on_style_start,
 	    on_style_end, NULL }, o);
-	ids = (const void *)o->style_ids.data;
+
+	const int64_t *ids = (const void *)o->style_ids.data;
+
 	for (size_t i = 0; b->rc == 0 &&
 	    i < buf_left(&o->style_ids) / sizeof(*ids); i++) {
+		const char *code = text_or(o->codes[ids[i]],
+		    xlsx_builtin_format(ids[i]));
+
 		check_room(o, list_begin_item(&b->formats), TOO_MANY_STYLES);
-		check_room(o, buf_puts(&b->formats.text,
-		    o->codes[ids[i]] != NULL ? o->codes[ids[i]] :
-		    xlsx_builtin_format(ids[i])), TOO_MANY_STYLES);
+		check_room(o, buf_puts(&b->formats.text, code),
+		    TOO_MANY_STYLES);
 	}
 	for (int64_t i = 0; i <= o->last_id; i++)
 		mem_free(o->codes[i]);
@@ -253,17 +258,15 @@ read_styles(struct opening *o, const char *path)
 static void
 read_workbook(struct opening *o)
 {
-	const struct xlsx_handlers	 links = { on_link, NULL, NULL };
-	struct xlsx_book		*b = o->book;
-	char				 path[XLSX_PATH_MAX];
-	char				 rels[2 * XLSX_PATH_MAX + 16];
-	const char			*found;
+	const struct xlsx_handlers links = { on_link, NULL, NULL };
+	struct xlsx_book *b = o->book;
+	char path[XLSX_PATH_MAX];
+	char rels[2 * XLSX_PATH_MAX + 16];
 
 	if (xlsx_has_part(b, "_rels/.rels"))
 		(void)xlsx_parse(b, "_rels/.rels", &links, o);
-	found = find_link(o, "officeDocument", NULL);
-	(void)strlcpy(path, found != NULL ? found : "xl/workbook.xml",
-	    sizeof(path));
+	(void)strlcpy(path, text_or(find_link(o, "officeDocument", NULL),
+	    "xl/workbook.xml"), sizeof(path));
 	if (!xlsx_has_part(b, path) || strcasestr(path, ".bin") != NULL)
 		(void)xlsx_fail(b, PO_EINVAL, "it is an archive, but not an "
 		    ".xlsx workbook");
@@ -285,10 +288,11 @@ read_workbook(struct opening *o)
 static const char *
 find_table(const struct opening *o, const char *type, const char *usual)
 {
-	const char	*path = find_link(o, type, NULL);
+	const char *path = find_link(o, type, NULL);
 
-	return path != NULL && xlsx_has_part(o->book, path) ? path :
-	    xlsx_has_part(o->book, usual) ? usual : NULL;
+	if (path != NULL && xlsx_has_part(o->book, path))
+		return path;
+	return xlsx_has_part(o->book, usual) ? usual : NULL;
 }
 
 static void
@@ -313,13 +317,14 @@ int
 xlsx_convert(int fd, const char *sheet, enum xlsx_reading reading, FILE *out,
     struct buf *sources, struct xlsx_report *report)
 {
-	struct xlsx_book	 b = { .report = report, .sources = sources,
-				    .reading = reading };
-	struct opening		 o = { .book = &b, .wanted = sheet };
-	int			 copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+	struct xlsx_book b =
+	    { .report = report, .sources = sources, .reading = reading };
+	struct opening o = { .book = &b, .wanted = sheet };
+	int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 
 	*report = (struct xlsx_report){ .hidden_rows = 0 };
-	b.zip = copy != -1 ? zip_fdopen(copy, 0, NULL) : NULL;
+	if (copy != -1)
+		b.zip = zip_fdopen(copy, 0, NULL);
 	if (b.zip == NULL) {
 		fd_close(&copy);
 		return xlsx_fail(&b, PO_ECORRUPT, "the archive is incomplete "

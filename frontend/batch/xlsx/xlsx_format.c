@@ -5,6 +5,7 @@
  */
 #include <ctype.h>
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "frontend/batch/xlsx/xlsx_parts.h"
@@ -165,7 +166,7 @@ general_len(const char *s)
 	static const char *const words[] = { "General", "Standard", "G/標準",
 				    "G/通用格式", "G/표준", "@" };
 
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		if (strncasecmp(s, words[i], strlen(words[i])) == 0)
 			return strlen(words[i]);
 	return 0;
@@ -175,9 +176,9 @@ general_len(const char *s)
 static size_t
 take_symbol(struct parser *p, const char *s)
 {
-	struct xlsx_section	*section = p->section;
-	const bool		 is_after_place = p->is_after_place;
-	size_t			 len;
+	struct xlsx_section *section = p->section;
+	const bool is_after_place = p->is_after_place;
+	size_t len;
 
 	p->is_after_place = false;
 	if ((len = general_len(s)) > 0) {
@@ -200,7 +201,8 @@ take_symbol(struct parser *p, const char *s)
 	}
 	if (is_after_place && *s == ',') {
 		len = strspn(s, ",");
-		section->shift -= is_place(s[len]) ? 0 : 3 * (int)len;
+		if (!is_place(s[len]))
+			section->shift -= 3 * (int)len;
 		p->is_after_place = true;
 		return len;
 	}
@@ -212,7 +214,8 @@ take_symbol(struct parser *p, const char *s)
 		p->is_after_place = is_after_place;
 		add(p, XLSX_POINT, 1);
 	} else {
-		section->shift += *s == '%' ? 2 : 0;
+		if (*s == '%')
+			section->shift += 2;
 		take_letter(p, s);
 	}
 	return 1;
@@ -240,8 +243,8 @@ end_section(struct parser *p)
 static const char *
 read_section(const char *s, struct xlsx_section *section)
 {
-	struct parser	 p = { .section = section };
-	size_t		 len;
+	struct parser p = { .section = section };
+	size_t len;
 
 	memset(section, 0, offsetof(struct xlsx_section, pattern) + 1);
 	for (; *s != '\0' && *s != ';'; s += len) {
@@ -249,7 +252,10 @@ read_section(const char *s, struct xlsx_section *section)
 			len = strcspn(s + 1, *s == '"' ? "\"" : "]");
 			if (s[len + 1] == '\0')
 				return NULL;
-			(*s == '"' ? add : take_bracket)(&p, s + 1, len);
+			if (*s == '"')
+				add(&p, s + 1, len);
+			else
+				take_bracket(&p, s + 1, len);
 			len += 2;
 			p.is_after_place = false;
 		} else if (strchr("\\_*", *s) != NULL) {
@@ -290,20 +296,31 @@ has_condition(const struct xlsx_section *s)
 	return s->if_less || s->if_equal || s->if_greater;
 }
 
+static bool
+is_for_value(const struct format *f, size_t i, double value)
+{
+	const struct xlsx_section *s = &f->sections[i];
+
+	if (has_condition(s) && value < s->limit)
+		return s->if_less;
+	if (has_condition(s))
+		return value > s->limit ? s->if_greater : s->if_equal;
+	if (i + 1 == f->numeric)
+		return true;
+	if (i == 1)
+		return value < 0;
+	return value > 0 || (value == 0 && f->numeric == 2);
+}
+
 /* Returns f->numeric if no section applies. */
 static size_t
 choose(const struct format *f, double value)
 {
-	for (size_t i = 0; i < f->numeric; i++) {
-		const struct xlsx_section	*s = &f->sections[i];
+	size_t i = 0;
 
-		if (has_condition(s) ? (value < s->limit ? s->if_less :
-		    value > s->limit ? s->if_greater : s->if_equal) :
-		    i + 1 == f->numeric || (i == 1 ? value < 0 :
-		    value > 0 || (value == 0 && f->numeric == 2)))
-			return i;
-	}
-	return f->numeric;
+	while (i < f->numeric && !is_for_value(f, i, value))
+		i++;
+	return i;
 }
 
 /* Zero, the limits and a value beyond each are all the cases there are. */

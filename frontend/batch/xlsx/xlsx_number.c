@@ -4,10 +4,13 @@
  * The text is what the sheet shows, except that the value is never rounded and
  * has no thousands separators.  doc/internals/BATCHES.md has the rules.
  */
+#include <sys/param.h>
+
 #include <locale.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "frontend/batch/xlsx/xlsx_parts.h"
 
@@ -32,10 +35,12 @@ struct layout {
 bool
 xlsx_parse_number(const char *s, double *ret)
 {
+	if (s[strspn(s, DIGITS "+-.eE")] != '\0')
+		return false;
+
 	/* Cells are binary floating point, always written with a period. */
-	const locale_t	 plain = s[strspn(s, DIGITS "+-.eE")] != '\0' ? NULL :
-			    newlocale(LC_ALL_MASK, "C", NULL);
-	char		*end;
+	const locale_t plain = newlocale(LC_ALL_MASK, "C", NULL);
+	char *end;
 
 	if (plain == NULL)
 		return false;
@@ -48,9 +53,9 @@ xlsx_parse_number(const char *s, double *ret)
 void
 xlsx_spell_number(const char *stored, double value, char ret[XLSX_NUMBER_MAX])
 {
-	const char	*digits = stored + (*stored == '-');
-	char		 text[XLSX_NUMBER_MAX], *end = ret;
-	int		 exponent = 0;
+	const char *digits = stored + (*stored == '-');
+	char text[XLSX_NUMBER_MAX], *end = ret;
+	int exponent = 0;
 
 	if (digits[strspn(digits, DIGITS)] == '\0' && *digits != '0' &&
 	    strlcpy(ret, stored, XLSX_NUMBER_MAX) < XLSX_NUMBER_MAX)
@@ -68,15 +73,16 @@ xlsx_spell_number(const char *stored, double value, char ret[XLSX_NUMBER_MAX])
 	text[1] = text[0];	/* the digits are now text[1] to text[15] */
 	if (value < 0)
 		*end++ = '-';
-	for (int i = exponent < 0 ? exponent : 0; i < 15 || i <= exponent;
-	    i++) {
+	for (int i = MIN(exponent, 0); i < 15 || i <= exponent; i++) {
 		*end++ = (char)(i >= 0 && i < 15 ? text[i + 1] : '0');
 		if (i == exponent)
 			*end++ = '.';
 	}
 	while (end[-1] == '0')
 		end--;
-	end[end[-1] == '.' ? -1 : 0] = '\0';
+	if (end[-1] == '.')
+		end--;
+	*end = '\0';
 }
 
 /* Moves the decimal point to the right, which rounds nothing. */
@@ -132,79 +138,81 @@ measure(const char *pattern, struct layout *l)
 }
 
 /* Each digit takes a place, from the right; the first place takes the rest. */
-static int
+static void
 put_whole(const struct layout *l, const char **at, const char *digits,
     struct buf *out)
 {
-	size_t	 left = strlen(digits);
-	int	 rc = l->places == 0 ? buf_puts(out, digits) : 0;
+	size_t left = strlen(digits);
 
-	for (size_t place = l->places; rc == 0 && place > 0; ++*at) {
+	if (l->places == 0)
+		buf_puts(out, digits);
+	for (size_t place = l->places; place > 0; ++*at) {
 		if (strchr(XLSX_PLACES, **at) == NULL) {
-			rc = l->is_grouped ? 0 : buf_putc(out, **at);
+			if (!l->is_grouped)
+				buf_putc(out, **at);
 			continue;
 		}
 		if (left >= place) {
-			rc = buf_put(out, digits, left - place + 1);
+			buf_put(out, digits, left - place + 1);
 			digits += left - place + 1;
 			left = place - 1;
 		} else if (**at == *XLSX_ZERO) {
-			rc = buf_putc(out, '0');
+			buf_putc(out, '0');
 		}
 		place--;
 	}
-	return rc;
 }
 
 /* The last place takes the digits that the sheet would round away. */
-static int
+static void
 put_decimals(const struct layout *l, const char *s, const char *digits,
     struct buf *out)
 {
-	const bool	 is_shown = *digits != '\0' ||
-			    strchr(s, *XLSX_ZERO) != NULL;
-	const char	*dot = memchr(l->first, '.',
-			    (size_t)(l->last - l->first));
-	int		 rc = 0;
+	const bool is_shown = *digits != '\0' || strchr(s, *XLSX_ZERO) != NULL;
+	const char *dot = memchr(l->first, '.', (size_t)(l->last - l->first));
 
 	/* In 0\.0,"万" a literal is the decimal point. */
 	if (!l->has_point && is_shown && (l->is_grouped || dot == NULL))
-		rc = buf_putc(out, '.');
-	for (; rc == 0 && s <= l->last; s++) {
+		buf_putc(out, '.');
+	for (; s <= l->last; s++) {
 		if (*s == *XLSX_POINT)
-			rc = is_shown ? buf_putc(out, '.') : 0;
+			buf_puts(out, text_if(is_shown, "."));
 		else if (strchr(XLSX_PLACES, *s) == NULL)
-			rc = buf_putc(out, *s);
+			buf_putc(out, *s);
 		else if (*digits != '\0')
-			rc = buf_putc(out, *digits++);
+			buf_putc(out, *digits++);
 		else if (*s == *XLSX_ZERO)
-			rc = buf_putc(out, '0');
+			buf_putc(out, '0');
 	}
-	return rc != 0 ? rc : buf_puts(out, digits);
+	buf_puts(out, digits);
 }
 
-static int
+static void
 put_digits(const struct xlsx_section *s, const struct layout *l,
     const char *number, struct buf *out)
 {
-	const char	*at = l->first;
-	struct figure	 f;
+	const char *at = l->first;
+	struct figure f;
 
-	if (strchr(number, 'E') != NULL)
-		return buf_puts(out, number);
+	if (strchr(number, 'E') != NULL) {
+		buf_puts(out, number);
+		return;
+	}
 	make_figure(number, s->shift, &f);
 	/* An accounting format has a dash for zero, and then makes room. */
 	if (strcmp(number, "0") == 0 && !s->is_first && !s->is_free &&
 	    strchr(s->pattern, *XLSX_ZERO) == NULL &&
 	    strchr(s->pattern, '-') != NULL)
-		return 0;
+		return;
 	if (f.whole[0] == '\0')
 		(void)strlcpy(f.whole, "0", sizeof(f.whole));
-	if (s->is_free)
-		return buf_printf(out, "%s%s%s", f.whole,
-		    f.decimals[0] != '\0' ? "." : "", f.decimals);
-	return put_whole(l, &at, f.whole, out) != 0 ? PO_ENOMEM :
-	    put_decimals(l, at, f.decimals, out);
+	if (s->is_free) {
+		buf_printf(out, "%s%s%s", f.whole,
+		    text_if(f.decimals[0] != '\0', "."), f.decimals);
+		return;
+	}
+	put_whole(l, &at, f.whole, out);
+	put_decimals(l, at, f.decimals, out);
 }
 
 /* Whether the section shows more than the number and its sign. */
@@ -221,54 +229,62 @@ static int
 put_section(const struct xlsx_book *b, const struct xlsx_section *s,
     const char *number, struct buf *out)
 {
-	const bool	 is_negative = *number == '-';
-	const char	*start = s->pattern + strspn(s->pattern, " ");
-	struct layout	 l;
-	bool		 is_code;
+	const bool is_negative = *number == '-';
+	const char *start = s->pattern + strspn(s->pattern, " ");
+	struct layout l;
 
 	measure(s->pattern, &l);
 	if (l.first == NULL || l.last == NULL)
 		return buf_puts(out, b->reading == XLSX_WITH_UNITS ? start :
 		    number);
-	is_code = !s->is_free && (l.is_padded || l.is_divided);
-	if (b->reading == XLSX_WITH_UNITS ? !is_code && !has_more(s, &l) :
-	    !is_code || l.has_point || s->shift != 0 ||
-	    number[strspn(number, DIGITS)] != '\0')
+
+	const bool is_code = !s->is_free && (l.is_padded || l.is_divided);
+
+	if (b->reading == XLSX_WITH_UNITS) {
+		if (!is_code && !has_more(s, &l))
+			return buf_puts(out, number);
+	} else if (!is_code || l.has_point || s->shift != 0 ||
+	    number[strspn(number, DIGITS)] != '\0') {
 		return buf_puts(out, number);
+	}
 	if (s->shift != 0 && strchr(number, 'E') != NULL)
 		return buf_puts(out, number);
-	return buf_printf(out, "%s%.*s", is_negative && !s->has_own_sign ? "-" :
-	    "", (int)(l.first - start), start) != 0 ||
-	    put_digits(s, &l, number + is_negative, out) != 0 ? PO_ENOMEM :
-	    buf_puts(out, l.last + 1);
+	buf_printf(out, "%s%.*s", text_if(is_negative && !s->has_own_sign, "-"),
+	    (int)(l.first - start), start);
+	put_digits(s, &l, number + is_negative, out);
+	buf_puts(out, l.last + 1);
+	return buf_status(out);
 }
 
 static int
 put_value(const struct xlsx_book *b, const struct xlsx_section *s,
     const char *stored, double value, struct buf *out)
 {
-	char	 number[XLSX_NUMBER_MAX];
+	char number[XLSX_NUMBER_MAX];
 
 	if (xlsx_is_moment(b, &s->clock, value))
 		return xlsx_put_moment(b, s->clock, value, out);
 	xlsx_spell_number(stored, value, number);
-	return s->clock.has_date || s->clock.has_time ? buf_puts(out, number) :
-	    put_section(b, s, number, out);
+	if (s->clock.has_date || s->clock.has_time)
+		return buf_puts(out, number);
+	return put_section(b, s, number, out);
 }
 
 int
 xlsx_put_number(const struct xlsx_book *b, const char *stored, const char *code,
     struct buf *out)
 {
-	struct xlsx_section	 s;
-	double			 value;
-	bool			 is_known;
+	struct xlsx_section s;
+	double value;
 
 	if (!xlsx_parse_number(stored, &value))
 		return xlsx_put_text(out, stored);
-	is_known = xlsx_choose_section(code, value, &s);
-	return put_value(b, &s, stored, value, out) != 0 ? PO_ENOMEM :
-	    is_known ? 0 : XLSX_UNKNOWN_FORMAT;
+
+	const bool is_known = xlsx_choose_section(code, value, &s);
+
+	if (put_value(b, &s, stored, value, out) != 0)
+		return PO_ENOMEM;
+	return is_known ? 0 : XLSX_UNKNOWN_FORMAT;
 }
 
 int
@@ -293,15 +309,16 @@ int
 xlsx_put_string(const struct xlsx_book *b, const char *stored, const char *code,
     struct buf *out)
 {
-	struct xlsx_section	 s;
-	int			 rc = 0;
+	struct xlsx_section s;
 
 	if (b->reading != XLSX_WITH_UNITS || *stored == '\0' ||
 	    !xlsx_text_section(code, &s))
 		return xlsx_put_text(out, stored);
-	for (const char *p = s.pattern; rc == 0 && *p != '\0'; p++)
-		rc = strchr(XLSX_PLACES, *p) != NULL ?
-		    xlsx_put_text(out, stored) :
-		    buf_putc(out, *p == *XLSX_POINT ? '.' : *p);
-	return rc;
+	for (const char *p = s.pattern; *p != '\0'; p++) {
+		if (strchr(XLSX_PLACES, *p) == NULL)
+			buf_putc(out, *p == *XLSX_POINT ? '.' : *p);
+		else if (xlsx_put_text(out, stored) != 0)
+			break;
+	}
+	return buf_status(out);
 }

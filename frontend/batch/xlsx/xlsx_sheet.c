@@ -3,10 +3,13 @@
  *
  * The sheet is read twice, because its merged ranges follow its cells.
  */
+#include <sys/param.h>
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/decode.h"
 #include "common/err.h"
 #include "common/mem.h"
@@ -76,13 +79,12 @@ read_reference(const char *s, int64_t *ret_column, int64_t *ret_row)
 static void
 add_merge(struct reader *r, const char *text)
 {
-	struct range	 m;
+	struct range m;
 
 	if (*(text = read_reference(text, &m.left, &m.top)) != ':')
 		return;
 	(void)read_reference(text + 1, &m.right, &m.bottom);
-	if (m.right > COLUMNS_MAX)
-		m.right = COLUMNS_MAX;
+	m.right = MIN(m.right, COLUMNS_MAX);
 	if (m.left > 0 && m.left <= m.right && m.top > 0 && m.top <= m.bottom &&
 	    buf_put(&r->merges, &m, sizeof(m)) != 0)
 		(void)xlsx_fail(r->book, PO_ERANGE, "it has more than a "
@@ -143,33 +145,30 @@ own_text(const struct reader *r, int64_t column)
 static void
 begin_merges(struct reader *r)
 {
-	const struct range	*all = (const void *)r->merges.data;
-	const size_t		 count = buf_left(&r->merges) / sizeof(*all);
+	const struct range *all = (const void *)r->merges.data;
+	const size_t count = buf_left(&r->merges) / sizeof(*all);
 
 	for (; r->next_merge < count && all[r->next_merge].top <= r->row;
 	    r->next_merge++) {
-		const struct range	*m = &all[r->next_merge];
-		const char		*text = own_text(r, m->left);
-		char			**kept = &r->merged[m->left];
+		const struct range *m = &all[r->next_merge];
+		const char *text = own_text(r, m->left);
+		char **kept = &r->merged[m->left];
 
 		/* Ranges that overlap are invalid, and the first one counts. */
 		if (m->top < r->row || text == NULL ||
 		    (r->merge[m->left] != NULL &&
 		    r->merge[m->left]->bottom >= r->row))
 			continue;
-		r->merged_bytes += strlen(text) -
-		    (*kept != NULL ? strlen(*kept) : 0);
+		r->merged_bytes += strlen(text) - strlen(text_or_empty(*kept));
 		r->merged_source[m->left] = r->source;
 		mem_free(*kept);
-		if ((*kept = mem_strdup(text)) == NULL ||
-		    r->merged_bytes > ROW_BYTES_MAX)
+		*kept = mem_strdup(text);
+		if (r->merged_bytes > ROW_BYTES_MAX)
 			fail_row(r, PO_ERANGE, "exceeds 15 MB");
 		for (int64_t c = m->left; c <= m->right; c++)
 			r->merge[c] = m;
-		if (m->right > r->merged_width)
-			r->merged_width = m->right;
-		if (m->bottom > r->merged_bottom)
-			r->merged_bottom = m->bottom;
+		r->merged_width = MAX(r->merged_width, m->right);
+		r->merged_bottom = MAX(r->merged_bottom, m->bottom);
 	}
 }
 
@@ -276,9 +275,9 @@ add_source(struct reader *r, const char *text, const char *code)
 static void
 note_unknown_format(struct reader *r, const char *code)
 {
-	struct xlsx_report	*report = r->book->report;
-	const size_t		 len = strlen(report->unknown_list);
-	char			 letters[8] = "", *column = letters + 7;
+	struct xlsx_report *report = r->book->report;
+	const size_t len = strlen(report->unknown_list);
+	char letters[8] = "", *column = letters + 7;
 
 	for (int64_t n = r->cell.column; n > 0 && column > letters;
 	    n = (n - 1) / 26)
@@ -290,8 +289,8 @@ note_unknown_format(struct reader *r, const char *code)
 	}
 	if (report->unknown_formats++ < 8)
 		(void)snprintf(report->unknown_list + len,
-		    sizeof(report->unknown_list) - len, "%s%s%lld", len > 0 ?
-		    ", " : "", column, (long long)r->row);
+		    sizeof(report->unknown_list) - len, "%s%s%lld",
+		    text_if(len > 0, ", "), column, (long long)r->row);
 	else if (report->unknown_formats == 9)
 		(void)strlcat(report->unknown_list, " …",
 		    sizeof(report->unknown_list));
@@ -300,49 +299,44 @@ note_unknown_format(struct reader *r, const char *code)
 static int
 put_number(struct reader *r, const char *text, const char *code)
 {
-	const struct xlsx_book	*b = r->book;
-	const bool		 is_iso = strcmp(r->cell.type, "d") == 0;
-	int			 rc;
+	if (strcmp(r->cell.type, "d") == 0)
+		return xlsx_put_iso_date(r->book, text, code, &r->texts);
 
-	rc = (is_iso ? xlsx_put_iso_date : xlsx_put_number)(b, text, code,
-	    &r->texts);
-	if (rc == XLSX_UNKNOWN_FORMAT)
-		note_unknown_format(r, code);
-	return rc < 0 ? rc : 0;
+	const int rc = xlsx_put_number(r->book, text, code, &r->texts);
+
+	if (rc != XLSX_UNKNOWN_FORMAT)
+		return rc;
+	note_unknown_format(r, code);
+	return 0;
 }
 
 static int
 put_type(struct reader *r, const char *text, const char *code)
 {
-	const char	*type = r->cell.type, *number;
-	const size_t	 start = buf_left(&r->texts);
-	const size_t	 unknown = r->book->report->unknown_formats;
-	int		 rc;
+	const char *type = r->cell.type;
+	const size_t start = buf_left(&r->texts);
+	const size_t unknown = r->book->report->unknown_formats;
 
 	if (strchr("nd", *type) == NULL)
 		return buf_putc(&r->texts, *type == 'b' ? 'b' : 's');
-	if ((rc = buf_putc(&r->texts, 'n')) != 0 ||
-	    (rc = put_number(r, text, code)) != 0)
-		return rc;
-	number = buf_text(&r->texts) + start + 1;
-	if (num_decimal_check(number) != 0) {
+	if (buf_putc(&r->texts, 'n') != 0 || put_number(r, text, code) != 0)
+		return PO_ENOMEM;
+	if (num_decimal_check(buf_text(&r->texts) + start + 1) != 0) {
 		buf_truncate(&r->texts, start);
 		return buf_putc(&r->texts, 'd');
 	}
-	rc = buf_putc(&r->texts, ' ');
-	while (rc == 0 && *code != '\0' &&
-	    unknown == r->book->report->unknown_formats)
-		rc = buf_printf(&r->texts, "%02x", (unsigned char)*code++);
-	return rc;
+	buf_putc(&r->texts, ' ');
+	while (*code != '\0' && unknown == r->book->report->unknown_formats)
+		buf_printf(&r->texts, "%02x", (unsigned char)*code++);
+	return buf_status(&r->texts);
 }
 
 static int
 put_value(struct reader *r, char *stored)
 {
-	const struct xlsx_book	*b = r->book;
-	const char		*type = r->cell.type, *text = stored;
-	const char		*code = xlsx_list_at(&b->formats,
-				    r->cell.style);
+	const struct xlsx_book *b = r->book;
+	const char *type = r->cell.type, *text = stored;
+	const char *code = xlsx_list_at(&b->formats, r->cell.style);
 
 	if (is_uncalculated(r, stored))
 		return buf_puts(&r->texts, XLSX_UNCALCULATED);
@@ -355,16 +349,15 @@ put_value(struct reader *r, char *stored)
 	}
 	if (r->cell.style[0] == '\0')
 		code = xlsx_list_at(&b->formats, "0");
-	if (code == NULL)
-		code = "";
+	code = text_or_empty(code);
 	add_source(r, text, code);
 	if (b->reading == XLSX_TYPES)
 		return put_type(r, decode_trim(stored), code);
 	/* A header shares its column's format, but must keep its name. */
 	if (strcmp(type, "s") == 0 || strcasestr(type, "str") != NULL ||
 	    strcmp(type, "e") == 0)
-		return xlsx_put_string(b, text, r->has_cells && *type != 'e' ?
-		    code : "", &r->texts);
+		return xlsx_put_string(b, text,
+		    text_if(r->has_cells && *type != 'e', code), &r->texts);
 	text = decode_trim(stored);
 	if (strcmp(type, "b") == 0)
 		return buf_puts(&r->texts, xlsx_is_true(text) ? "TRUE" :
@@ -401,11 +394,11 @@ end_cell(struct reader *r)
 static void
 begin_row(struct reader *r, const char **attributes)
 {
-	int64_t	 number = 0;
+	int64_t number = 0;
 
 	(void)num_parse_i64(xlsx_attribute(attributes, "r"), 1, INT32_MAX,
 	    &number);
-	r->row = number > r->row ? number : r->row + 1;
+	r->row = MAX(number, r->row + 1);
 	r->is_hidden = xlsx_is_true(xlsx_attribute(attributes, "hidden"));
 	r->cell.column = 0;
 	r->source = (struct sheet_source){ SHEET_DIGEST, SHEET_DIGEST, false };
@@ -426,11 +419,12 @@ end_row(struct reader *r)
 static void
 begin_cell(struct reader *r, const char **attributes)
 {
-	int64_t	 column, row;
+	int64_t column, row;
 
 	(void)read_reference(xlsx_attribute(attributes, "r"), &column, &row);
-	r->cell = (struct cell){ .column = column > 0 ? column :
-	    r->cell.column + 1 };
+	if (column <= 0)
+		column = r->cell.column + 1;
+	r->cell = (struct cell){ .column = column };
 	(void)strlcpy(r->cell.type, xlsx_attribute(attributes, "t"),
 	    sizeof(r->cell.type));
 	(void)strlcpy(r->cell.style, xlsx_attribute(attributes, "s"),
@@ -508,13 +502,9 @@ on_text(void *arg, const char *text, size_t len)
 int
 xlsx_write_sheet(struct xlsx_book *b, FILE *out)
 {
-	const struct xlsx_handlers	 handlers = { on_start, on_end,
-					    on_text };
-	struct reader			*r = mem_alloc(sizeof(*r));
-	bool				 has_cells;
+	const struct xlsx_handlers handlers = { on_start, on_end, on_text };
+	struct reader *r = mem_alloc(sizeof(*r));
 
-	if (r == NULL)
-		return xlsx_fail(b, PO_ENOMEM, "out of memory");
 	r->book = b;
 	buf_init(&r->stored, ROW_BYTES_MAX);
 	buf_init(&r->texts, ROW_BYTES_MAX);
@@ -529,12 +519,16 @@ xlsx_write_sheet(struct xlsx_book *b, FILE *out)
 	    (fflush(out) != 0 || ferror(out)))
 		(void)xlsx_fail(b, PO_EIO, "temporary file: %s",
 		    strerror(errno));
-	has_cells = r->has_cells;
+
+	const bool has_cells = r->has_cells;
+
 	for (size_t i = 0; i <= COLUMNS_MAX; i++)
 		mem_free(r->merged[i]);
 	buf_done(&r->merges);
 	buf_done(&r->texts);
 	buf_done(&r->stored);
 	mem_free(r);
-	return b->rc != 0 || has_cells ? b->rc : PO_EOF;
+	if (b->rc == 0 && !has_cells)
+		return PO_EOF;
+	return b->rc;
 }

@@ -7,9 +7,11 @@
 #include "frontend/batch/xlsx/xlsx_write.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <zip.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
 
@@ -60,12 +62,14 @@ static const char *const	fixed_parts[][2] = {
 struct xlsx_writer *
 xlsx_writer_new(const size_t *widths, size_t columns)
 {
-	struct xlsx_writer	*w = mem_alloc(sizeof(*w));
+	FILE *sheet = tmpfile();
 
-	if (w == NULL || (w->sheet = tmpfile()) == NULL) {
-		mem_free(w);
+	if (sheet == NULL)
 		return NULL;
-	}
+
+	struct xlsx_writer *w = mem_alloc(sizeof(*w));
+
+	w->sheet = sheet;
 	w->columns = columns;
 	(void)fputs(XML "<worksheet" MAIN "><sheetViews><sheetView "
 	    "workbookViewId=\"0\"><pane ySplit=\"1\" topLeftCell=\"A2\" "
@@ -82,13 +86,13 @@ xlsx_writer_new(const size_t *widths, size_t columns)
 static void
 begin_cell(struct xlsx_writer *w, int style, const char *type)
 {
-	const size_t	 row = w->cells / w->columns + 1;
-	const size_t	 column = w->cells++ % w->columns + 1;
-	char		 letters[16] = "", *first = letters + 15;
+	const size_t row = w->cells / w->columns + 1;
+	const size_t column = w->cells++ % w->columns + 1;
+	char letters[16] = "", *first = letters + 15;
 
 	if (column == 1)
-		(void)fprintf(w->sheet, "%s<row r=\"%zu\">", row > 1 ?
-		    "</row>" : "", row);
+		(void)fprintf(w->sheet, "%s<row r=\"%zu\">",
+		    text_if(row > 1, "</row>"), row);
 	for (size_t n = column; n > 0; n = (n - 1) / 26)
 		*--first = (char)('A' + (n - 1) % 26);
 	(void)fprintf(w->sheet, "<c r=\"%s%zu\" s=\"%d\" t=\"%s\">", first, row,
@@ -143,9 +147,9 @@ style_of(struct xlsx_writer *w, const char *format)
 	for (int i = 0; i < w->nformats; i++)
 		if (strcmp(w->formats[i], format) == 0)
 			return STYLES + i;
-	if (*format == '\0' || w->nformats == FORMATS_MAX ||
-	    (w->formats[w->nformats] = mem_strdup(format)) == NULL)
+	if (*format == '\0' || w->nformats == FORMATS_MAX)
 		return STYLE_PLAIN;
+	w->formats[w->nformats] = mem_strdup(format);
 	return STYLES + w->nformats++;
 }
 
@@ -166,7 +170,7 @@ xlsx_write_bool(struct xlsx_writer *w, bool value)
 static FILE *
 write_styles(const struct xlsx_writer *w)
 {
-	FILE	*out = tmpfile();
+	FILE *out = tmpfile();
 
 	if (out == NULL)
 		return NULL;
@@ -186,14 +190,19 @@ write_styles(const struct xlsx_writer *w)
 	    "<borders count=\"1\"><border/></borders>"
 	    "<cellStyleXfs count=\"1\"><xf numFmtId=\"0\" fontId=\"0\"/>"
 	    "</cellStyleXfs><cellXfs count=\"%d\">", STYLES + w->nformats);
-	for (int i = 0; i < STYLES + w->nformats; i++)
+	for (int i = 0; i < STYLES + w->nformats; i++) {
+		int format_id = 0;
+
+		if (i >= STYLES)
+			format_id = FIRST_FORMAT_ID + i - STYLES;
+		else if (i == STYLE_TEXT)
+			format_id = TEXT_FORMAT_ID;
 		(void)fprintf(out, "<xf numFmtId=\"%d\" fontId=\"%d\" "
 		    "xfId=\"0\" applyNumberFormat=\"1\" applyFont=\"1\" "
-		    "applyAlignment=\"1\">"
-		    "<alignment vertical=\"top\" wrapText=\"%d\"/></xf>",
-		    i >= STYLES ? FIRST_FORMAT_ID + i - STYLES :
-		    i == STYLE_TEXT ? TEXT_FORMAT_ID : 0, i == STYLE_HEADER,
+		    "applyAlignment=\"1\"><alignment vertical=\"top\" "
+		    "wrapText=\"%d\"/></xf>", format_id, i == STYLE_HEADER,
 		    i > STYLE_PLAIN && i < STYLES);
+	}
 	(void)fputs("</cellXfs><cellStyles count=\"1\">"
 	    "<cellStyle name=\"Normal\" "
 	    "xfId=\"0\" builtinId=\"0\"/></cellStyles></styleSheet>", out);
@@ -231,13 +240,17 @@ on_archive(void *arg, void *data, zip_uint64_t len, zip_source_cmd_t command)
 static bool
 add_part(zip_t *zip, const char *name, zip_source_t *source)
 {
-	const zip_int64_t	 index = source == NULL ? -1 :
-				    zip_file_add(zip, name, source, 0);
+	if (source == NULL)
+		return false;
 
-	if (index < 0)
+	const zip_int64_t index = zip_file_add(zip, name, source, 0);
+
+	if (index < 0) {
 		zip_source_free(source);
+		return false;
+	}
 	/* The default level is the slowest. */
-	return index >= 0 && zip_set_file_compression(zip, (zip_uint64_t)index,
+	return zip_set_file_compression(zip, (zip_uint64_t)index,
 	    ZIP_CM_DEFLATE, 3) == 0;
 }
 
@@ -257,13 +270,18 @@ add_file(zip_t *zip, const char *name, FILE *file)
 int
 xlsx_writer_end(struct xlsx_writer *w, FILE *out)
 {
-	zip_source_t	*target = out == NULL ? NULL :
-			    zip_source_function_create(on_archive, out, NULL);
-	zip_t		*zip = target == NULL ? NULL : zip_open_from_source(
-			    target, ZIP_CREATE | ZIP_TRUNCATE, NULL);
-	bool		 is_ok = zip != NULL;
+	zip_source_t *target = NULL;
+	zip_t *zip = NULL;
 
-	for (size_t i = 0; i < sizeof(fixed_parts) / sizeof(*fixed_parts); i++)
+	if (out != NULL)
+		target = zip_source_function_create(on_archive, out, NULL);
+	if (target != NULL)
+		zip = zip_open_from_source(target, ZIP_CREATE | ZIP_TRUNCATE,
+		    NULL);
+
+	bool is_ok = zip != NULL;
+
+	for (size_t i = 0; i < countof(fixed_parts); i++)
 		is_ok = is_ok && add_part(zip, fixed_parts[i][0],
 		    zip_source_buffer(zip, fixed_parts[i][1],
 		    strlen(fixed_parts[i][1]), 0));

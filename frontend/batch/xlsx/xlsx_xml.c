@@ -223,31 +223,29 @@ read_escape(const char *s)
 	return s[ESCAPE_LEN - 1] == '_' ? unit : -1;
 }
 
-static int
+static void
 put_character(struct buf *out, int32_t c)
 {
-	static const uint8_t	 leads[] = { 0, 0xc0, 0xe0, 0xf0 };
-	const int		 tails = (c >= 0x80) + (c >= 0x800) +
-				    (c >= 0x10000);
-	uint8_t			 bytes[4];
+	static const uint8_t leads[] = { 0, 0xc0, 0xe0, 0xf0 };
+	const int tails = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
+	uint8_t bytes[4];
 
 	for (int i = tails; i > 0; i--, c >>= 6)
 		bytes[i] = (uint8_t)(0x80 | (c & 0x3f));
 	bytes[0] = (uint8_t)(leads[tails] | c);
-	return buf_put(out, bytes, (size_t)tails + 1);
+	buf_put(out, bytes, (size_t)tails + 1);
 }
 
 int
 xlsx_put_text(struct buf *out, const char *s)
 {
-	int32_t	 c, low;
-	int	 rc = 0;
+	while (buf_status(out) == 0 && *s != '\0') {
+		int32_t c = read_escape(s), low;
 
-	while (rc == 0 && *s != '\0') {
-		if ((c = read_escape(s)) < 0) {
-			const size_t	 len = 1 + strcspn(s + 1, "_");
+		if (c < 0) {
+			const size_t len = 1 + strcspn(s + 1, "_");
 
-			rc = buf_put(out, s, len);
+			buf_put(out, s, len);
 			s += len;
 			continue;
 		}
@@ -258,7 +256,7 @@ xlsx_put_text(struct buf *out, const char *s)
 			s += ESCAPE_LEN;
 		}
 		/* U+0001 is SHEET_MERGED, and the others are no text. */
-		rc = put_character(out, c <= 1 || c >> 11 == 0x1b ? 0xfffd : c);
+		put_character(out, c <= 1 || c >> 11 == 0x1b ? 0xfffd : c);
 	}
-	return rc;
+	return buf_status(out);
 }

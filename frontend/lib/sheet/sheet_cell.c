@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/num.h"
 #include "frontend/lib/sheet/sheet.h"
@@ -75,8 +76,8 @@ read_with_mark(const char *s, char mark, char *ret)
 int
 sheet_number(const char *s, char mark, char ret[SHEET_NUMBER_MAX])
 {
-	char	 comma[SHEET_NUMBER_MAX];
-	bool	 has_point;
+	char comma[SHEET_NUMBER_MAX];
+	bool has_point;
 
 	if (strlen(s) >= SHEET_NUMBER_MAX)
 		return PO_EINVAL;
@@ -85,7 +86,9 @@ sheet_number(const char *s, char mark, char ret[SHEET_NUMBER_MAX])
 		return has_point ? 0 : PO_EINVAL;
 	if (!has_point || mark == ',')
 		(void)strlcpy(ret, comma, SHEET_NUMBER_MAX);
-	return mark == '\0' && strcmp(ret, comma) != 0 ? PO_ERANGE : 0;
+	if (mark == '\0' && strcmp(ret, comma) != 0)
+		return PO_ERANGE;
+	return 0;
 }
 
 /* A text that seems to have a guard gets one too, so that none is ambiguous. */
@@ -108,30 +111,36 @@ sheet_has_guard(const char *s, char delimiter)
 	return *s == '\'' && is_formula(s, delimiter);
 }
 
-static int
+static void
 put_cell(struct buf *out, const char *s, char delimiter)
 {
-	bool	 needs_guard = is_formula(s, delimiter);
-	int	 rc;
+	const bool needs_guard = is_formula(s, delimiter);
 
-	if (!needs_guard && strpbrk(s, "\",;\t\r\n") == NULL)
-		return buf_puts(out, s);
-	rc = buf_puts(out, needs_guard ? "\"'" : "\"");
-	for (; rc == 0 && *s != '\0'; s++)
-		rc = *s == '"' ? buf_puts(out, "\"\"") : buf_putc(out, *s);
-	return rc != 0 ? rc : buf_putc(out, '"');
+	if (!needs_guard && strpbrk(s, "\",;\t\r\n") == NULL) {
+		buf_puts(out, s);
+		return;
+	}
+	buf_printf(out, "\"%s", text_if(needs_guard, "'"));
+	for (; *s != '\0'; s++) {
+		if (*s == '"')
+			buf_putc(out, '"');
+		buf_putc(out, *s);
+	}
+	buf_putc(out, '"');
 }
 
 int
 sheet_put_delimited(struct buf *out, const char *const *cells, size_t count,
     char delimiter)
 {
-	for (size_t i = 0; i < count; i++)
-		if ((i > 0 && buf_putc(out, delimiter) != 0) ||
-		    (cells[i] != NULL &&
-		    put_cell(out, cells[i], delimiter) != 0))
-			return PO_ENOMEM;
-	return buf_puts(out, "\r\n");
+	for (size_t i = 0; i < count; i++) {
+		if (i > 0)
+			buf_putc(out, delimiter);
+		if (cells[i] != NULL)
+			put_cell(out, cells[i], delimiter);
+	}
+	buf_puts(out, "\r\n");
+	return buf_status(out);
 }
 
 int

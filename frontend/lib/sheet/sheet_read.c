@@ -1,6 +1,8 @@
 /*
  * sheet_read.c - a pull reader on libcsv, with delimiter and header detection.
  */
+#include <sys/param.h>
+
 #include <ctype.h>
 #include <string.h>
 
@@ -64,19 +66,20 @@ on_cell(void *text, size_t len, void *arg)
 static void
 on_row(int terminator, void *arg)
 {
-	struct sheet_parser	*p = arg;
-	char			*next = (char *)p->row.data;
+	struct sheet_parser *p = arg;
+	char *next = (char *)p->row.data;
 
 	(void)terminator;
 	p->is_complete = true;
 	p->line += p->is_grid;
 	for (size_t i = 0; i < p->count; i++) {
-		char	*cell = next;
+		char *cell = next;
 
 		next += strlen(cell) + 1;
 		if (p->is_grid && *cell == *SHEET_MERGED) {
-			p->cells[i] = p->named > 0 ? decode_trim(cell + 1) :
-			    p->empty;
+			p->cells[i] = p->empty;
+			if (p->named > 0)
+				p->cells[i] = decode_trim(cell + 1);
 			continue;
 		}
 		p->cells[i] = decode_trim(cell);
@@ -86,6 +89,17 @@ on_row(int terminator, void *arg)
 			p->width = i + 1;
 		}
 	}
+}
+
+/* Gives the parser a byte or EOF.  False: its quotes are wrong. */
+static bool
+feed(struct sheet_parser *p, int c)
+{
+	const char byte = (char)c;
+
+	if (c == EOF)
+		return csv_fini(&p->csv, on_cell, on_row, p) == 0;
+	return csv_parse(&p->csv, &byte, 1, on_cell, on_row, p) == 1;
 }
 
 /* Returns CRLF and CR as LF, so that a cell is the same on every platform. */
@@ -106,7 +120,7 @@ next_byte(struct sheet_parser *p)
 static int
 read_row(struct sheet *s)
 {
-	struct sheet_parser	*p = s->parser;
+	struct sheet_parser *p = s->parser;
 
 	buf_reset(&p->row);
 	p->count = p->filled = p->width = 0;
@@ -114,8 +128,8 @@ read_row(struct sheet *s)
 	s->line = p->line;
 	s->digest = SHEET_DIGEST;
 	for (size_t len = 0; !p->is_complete && len < ROW_MAX; len++) {
-		int	 c = next_byte(p);
-		char	 byte = (char)c;
+		int c = next_byte(p);
+		char byte = (char)c;
 
 		/*
 		 * A quote in an unquoted cell is text (5" nails).  A stray one
@@ -123,8 +137,7 @@ read_row(struct sheet *s)
 		 */
 		(void)csv_set_opts(&p->csv, CSV_REPALL_NL | (p->csv.quoted ?
 		    CSV_STRICT | CSV_STRICT_FINI : 0));
-		if (c == EOF ? csv_fini(&p->csv, on_cell, on_row, p) != 0 :
-		    csv_parse(&p->csv, &byte, 1, on_cell, on_row, p) != 1)
+		if (!feed(p, c))
 			return fail(s, PO_EINVAL, "a quoted cell is not "
 			    "closed, or contains a quote that is not doubled");
 		if (c == EOF && ferror(p->file))
@@ -134,8 +147,10 @@ read_row(struct sheet *s)
 		if (!p->is_complete)
 			s->digest = sheet_digest(s->digest, &byte, 1);
 	}
-	return p->is_complete && !p->is_too_large ? 1 : fail(s, PO_EINVAL,
-	    "the row exceeds the limit of 16 MB or 1024 columns");
+	if (!p->is_complete || p->is_too_large)
+		return fail(s, PO_EINVAL,
+		    "the row exceeds the limit of 16 MB or 1024 columns");
+	return 1;
 }
 
 static int
@@ -273,42 +288,39 @@ measure_grid(struct sheet *s, size_t header)
 static int
 open_sheet(struct sheet *s, FILE *file, const char *const *hints, bool is_grid)
 {
-	struct sheet_parser	*p = mem_alloc(sizeof(*p));
-	struct layout		 best = { .delimiter = ',' };
-	size_t			 width;
-	int			 rc = 1;
+	struct sheet_parser *p = mem_alloc(sizeof(*p));
+	struct layout best = { .delimiter = ',' };
+	int rc = 1;
 
 	*s = (struct sheet){ .parser = p, .line = 1 };
-	if (p == NULL) {
-		(void)fclose(file);
-		return fail(s, PO_ENOMEM, "out of memory");
-	}
 	p->file = file;
 	buf_init(&p->row, ROW_MAX);
 	p->is_grid = is_grid;
 	p->is_unquoted = !is_grid && is_unquoted(s, hints);
 	for (const char *d = is_grid ? "," : ",;\t|"; *d != '\0'; d++) {
-		struct layout	 l = try_delimiter(s, *d, hints);
+		struct layout l = try_delimiter(s, *d, hints);
 
 		if (l.score > best.score)
 			best = l;
 	}
-	width = is_grid ? measure_grid(s, best.header) : 0;
+
+	const size_t width = is_grid ? measure_grid(s, best.header) : 0;
+
 	restart(s, best.delimiter);
 	for (size_t i = 0; rc == 1 && i <= best.header; i++)
 		rc = read_filled_row(s);
-	if (rc != 1)
-		return rc < 0 ? rc : fail(s, PO_EINVAL, "the file is empty");
+	if (rc < 0)
+		return rc;
+	if (rc == 0)
+		return fail(s, PO_EINVAL, "the file is empty");
 	s->header_line = s->line;
 	s->title_rows = best.header;
 	s->columns = p->columns;
 	s->cells = p->cells;
 	p->named = p->width;
-	s->ncolumns = width > p->named ? width : p->named;
+	s->ncolumns = MAX(width, p->named);
 	for (size_t i = 0; i < s->ncolumns; i++)
-		if ((p->columns[i] = mem_strdup(i < p->named ? p->cells[i] :
-		    "")) == NULL)
-			return fail(s, PO_ENOMEM, "out of memory");
+		p->columns[i] = mem_strdup(i < p->named ? p->cells[i] : "");
 	return 0;
 }
 
