@@ -9,14 +9,14 @@ import tempfile
 import unittest
 
 from harness import processes
-from harness.batch_rig import TEST_DIR, Rig
+from harness.batch_rig import TEST_DIR, BatchRig
 from harness.testcase import TestCase
 from mocks.image_vendor import png, request_of
 
 
 def setUpModule():
     global rig
-    rig = Rig('kind image { provider = fal model = "a/b" estimate = "0.03" concurrency = 16 }')
+    rig = BatchRig('kind image { provider = fal model = "a/b" estimate = "0.03" concurrency = 16 }')
     rig.serve("state")
     unittest.addModuleCleanup(rig.stop)
     rig.write("ref.png", png(b"reference"))
@@ -42,7 +42,7 @@ class Batch(TestCase):
 
     def batch(self, rows, *args, status=0):
         rig.write("rows", rows)
-        return rig.run("batch", "image", "rows", "--out", self.out, "--yes", *args, status=status)
+        return rig.verb("batch", "image", "rows", "--out", self.out, "--yes", *args, status=status)
 
     def prompts(self):
         return {p.stem: request_of(p)["prompt"] for p in self.out.glob("*.png")}
@@ -72,9 +72,9 @@ class Batch(TestCase):
         ):
             self.assertRegex(rig.stderr, f"line {line}: .*{cause}")
         self.assertIn("2 tasks, about $0.06", self.batch("prompt\na\nb", "--dry-run"))
-        rig.run("batch", "image", "rows", "--out", self.out, status=1)
+        rig.verb("batch", "image", "rows", "--out", self.out, status=1)
         self.assertIn("not confirmed", rig.stderr)
-        rig.run("batch", "image", "rows", "--out", ".", "--yes", status=1)
+        rig.verb("batch", "image", "rows", "--out", ".", "--yes", status=1)
         self.assertIn("has files", rig.stderr)
         self.assertFalse(self.out.exists() or self.bought())
 
@@ -95,7 +95,7 @@ class Batch(TestCase):
         self.assertEqual(self.prompts(), {"2": "y", "3": "x", "4": "x"})
 
     def test_attachments(self):
-        rig.run(
+        rig.verb(
             "enqueue",
             "image",
             "--wait",
@@ -114,9 +114,9 @@ class Batch(TestCase):
         self.assertEqual(rest, ["data:image/png;base64," + encoded, encoded, "payonce-file:ref.png"])
         (rig.dir / "sub").mkdir()
         rig.write("sub/in.json", '{"x": {"$file": "../ref.png"}}')
-        rig.run("enqueue", "image", "@sub/in.json", status=1)
+        rig.verb("enqueue", "image", "@sub/in.json", status=1)
         self.assertIn("outside", rig.stderr)
-        rig.run("enqueue", "image", "@sub/in.json", "--files", ".", "--dry-run")
+        rig.verb("enqueue", "image", "@sub/in.json", "--files", ".", "--dry-run")
         self.assertEqual(len(self.bought()), 1)
 
     def test_input_in_shared_memory_is_no_pipe(self):
@@ -125,7 +125,7 @@ class Batch(TestCase):
             folder.chmod(0o755)
             (folder / "beside.png").write_bytes(png(b"beside"))
             (folder / "in.json").write_text('{"x": {"$file": "beside.png"}}')
-            rig.run("enqueue", "image", f"@{folder}/in.json", "--dry-run", status=0)
+            rig.verb("enqueue", "image", f"@{folder}/in.json", "--dry-run", status=0)
 
     def test_steps_are_retried_together_and_once(self):
         template = json.dumps(
@@ -144,12 +144,12 @@ class Batch(TestCase):
         args = ('name,thing,n,photo\nr,"a ""b"" {{n}}",2,@ref.png\n', "--template", template)
         job = json.loads(self.batch(*args, "--json", status=1))["job"]
         self.assertIn("crashed", rig.results(self.out)["r"]["error"])
-        steps = {s["step"]: s["id"] for s in json.loads(rig.run("show", "--job", job, "--json"))["steps"]}
-        rig.run("retry", steps["end"], "--yes", status=1)
+        steps = {s["step"]: s["id"] for s in json.loads(rig.verb("show", "--job", job, "--json"))["steps"]}
+        rig.verb("retry", steps["end"], "--yes", status=1)
         self.assertIn("depends on task", rig.stderr)
-        self.assertIn("3 tasks, about $0.09", rig.run("retry", "--job", job, "--dry-run"))
-        self.assertIn("$0.03 possibly billed", rig.run("retry", steps["one"], "--yes"))
-        for process in [rig.start("retry", steps["two"], "--yes", "--actor", "shop") for _ in range(4)]:
+        self.assertIn("3 tasks, about $0.09", rig.verb("retry", "--job", job, "--dry-run"))
+        self.assertIn("$0.03 possibly billed", rig.verb("retry", steps["one"], "--yes"))
+        for process in [rig.payonce("retry", steps["two"], "--yes", "--actor", "shop") for _ in range(4)]:
             self.assertIn("retried as", process.communicate()[0])
         self.batch(*args)
         self.assertEqual(len(self.bought()), 5)
@@ -157,18 +157,18 @@ class Batch(TestCase):
         self.assertEqual(self.prompts(), {"r": 'a "b" {{n}}'})
         row = rig.results(self.out)["r"]
         self.assertEqual(row["cost"], "0.15")
-        self.assertRegex(rig.run("show", row["task"]), f"shop .*retry of task {steps['end']}")
+        self.assertRegex(rig.verb("show", row["task"]), f"shop .*retry of task {steps['end']}")
 
     def test_parked_rows_are_not_retried(self):
         self.assertIn("1 parked", self.batch("prompt\nlost\n", status=1))
         self.batch("prompt\nlost\n", "--retry", status=1)
-        rig.run("retry", rig.results(self.out)["1"]["task"], "--yes", status=1)
+        rig.verb("retry", rig.results(self.out)["1"]["task"], "--yes", status=1)
         self.assertIn("use resolve", rig.stderr)
         self.assertEqual(len(self.bought()), 1)
 
     def test_purged_row_keeps_its_file(self):
         self.batch("prompt\nprivate\n")
-        rig.run("purge", "--task", rig.results(self.out)["1"]["task"])
+        rig.verb("purge", "--task", rig.results(self.out)["1"]["task"])
         self.batch("prompt\nprivate\n")
         self.assertEqual(rig.results(self.out)["1"]["file"], "1.png")
         self.assertEqual((len(self.bought()), self.prompts()), (1, {"1": "private"}))
@@ -186,7 +186,7 @@ class Batch(TestCase):
 
         def purge():
             for row in rig.results(self.out).values():
-                rig.run("purge", "--task", row["task"])
+                rig.verb("purge", "--task", row["task"])
 
         expect("ant", "bee", "cat")
         purge()
@@ -206,7 +206,7 @@ class Batch(TestCase):
 
     def test_a_missing_purged_file_leaves_no_other_under_its_name(self):
         self.batch("prompt\nkept\nmissing\n")
-        rig.run("purge", "--task", rig.results(self.out)["2"]["task"])
+        rig.verb("purge", "--task", rig.results(self.out)["2"]["task"])
         (self.out / "2.png").unlink()
         self.assertIn(" --redo 1 --yes\n", self.batch("prompt\nmissing\n", status=1))
         self.assertEqual(self.prompts(), {})
@@ -214,7 +214,7 @@ class Batch(TestCase):
     def test_purge_keeps_a_batch_whole(self):
         rows = "prompt\nplain\ndropped before a purge\n"
         job = json.loads(self.batch(rows, "--json", status=1))["job"]
-        rig.run(
+        rig.verb(
             "resolve",
             rig.results(self.out)["2"]["task"],
             "requeue",
@@ -226,7 +226,7 @@ class Batch(TestCase):
         )
         self.batch(rows)
         age(job)
-        rig.run("purge", "--older-than", "90d")
+        rig.verb("purge", "--older-than", "90d")
         self.batch(rows)
         self.assertEqual((count(job), len(self.bought())), (2, 2))
 
@@ -234,7 +234,7 @@ class Batch(TestCase):
         job = 999000
         rig.sql(f"""SELECT count(payonce.enqueue('image', '{{}}', job_id => {job},
                 run_at => now() + '1 day')) FROM generate_series(1, 2100)""")
-        rig.run("cancel", "--job", job)
+        rig.verb("cancel", "--job", job)
         age(job)
         with subprocess.Popen(
             ["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", rig.database],
@@ -249,10 +249,10 @@ class Batch(TestCase):
                 flush=True,
             )
             last = int(locker.stdout.readline())
-            rig.run("purge", "--older-than", "90d")
+            rig.verb("purge", "--older-than", "90d")
         self.assertEqual(count(job), 2100)
         processes.wait(lambda: rig.sql(f"SELECT 1 FROM payonce.generation_task WHERE id = {last} FOR UPDATE"))
-        self.assertIn("2100 tasks would be deleted", rig.run("purge", "--older-than", "90d", "--dry-run"))
+        self.assertIn("2100 tasks would be deleted", rig.verb("purge", "--older-than", "90d", "--dry-run"))
         # A purge that is interrupted after its first transaction.
         rig.sql("SELECT FROM payonce.purge_old(now() - interval '90 days', false, 0, false)")
         self.assertEqual(count(job), 0)
@@ -262,9 +262,9 @@ class Batch(TestCase):
         age(job)
         rig.write("rows", "prompt\none\ntwo\n")
         keyboard, terminal = os.openpty()
-        run = rig.start("batch", "image", "rows", "--out", self.out, stdin=terminal, stderr=subprocess.PIPE)
+        run = rig.payonce("batch", "image", "rows", "--out", self.out, stdin=terminal, stderr=subprocess.PIPE)
         self.assertIn("1 task", next(line for line in run.stdout if line.startswith("to buy")))
-        rig.run("purge", "--older-than", "90d")
+        rig.verb("purge", "--older-than", "90d")
         os.write(keyboard, b"yes\n")
         self.assertRegex(run.communicate()[1], r"purged(.|\n)*failover")
         self.assertEqual((run.returncode, len(self.bought())), (1, 1))
@@ -273,7 +273,7 @@ class Batch(TestCase):
         """The vendor is stalled until the rows have changed."""
         rig.write("first", "prompt\na\nb\n")
         with rig.lock:
-            run = rig.start("batch", "image", "first", "--out", self.out, "--yes", stderr=subprocess.PIPE)
+            run = rig.payonce("batch", "image", "first", "--out", self.out, "--yes", stderr=subprocess.PIPE)
             processes.wait((self.out / ".payonce-batch").exists)
             change()
         self.assertRegex(run.communicate()[1], r"no\s+longer\s+has")
@@ -296,10 +296,10 @@ class Batch(TestCase):
     def test_json_as_saved(self):
         text = '{"schema":{"reasoning":"é","answer":2}}'
         rig.write("in.json", text.encode("utf-16"))
-        rig.run("enqueue", "image", "@in.json", "--wait")
+        rig.verb("enqueue", "image", "@in.json", "--wait")
         rig.write("job.json", '\ufeff{"steps":{"SKU-1":{"kind":"image","input":%s}}}' % text)
-        self.assertIn("1 task, about $0.03", rig.run("job", "job.json", "--dry-run"))
-        self.assertIn("1 of 1 done", rig.run("watch", "--job", int(rig.run("job", "job.json"))))
+        self.assertIn("1 task, about $0.03", rig.verb("job", "job.json", "--dry-run"))
+        self.assertIn("1 of 1 done", rig.verb("watch", "--job", int(rig.verb("job", "job.json"))))
         for bad, cause in [
             ('{"a":1,}', "trailing comma"),
             ("{“a”:1}", "curly"),
@@ -309,14 +309,14 @@ class Batch(TestCase):
             ('{"image_url":"ref.png"}', "$file"),
             ('{"steps":{"mug":{},"mug":{}}}', "mug appears twice"),
         ]:
-            rig.run("job", "-", stdin=bad, status=1)
+            rig.verb("job", "-", stdin=bad, status=1)
             self.assertIn(cause, rig.stderr)
         self.assertEqual(self.bought(), [text.encode()] * 2)
 
     def test_times(self):
-        rig.run("enqueue", "image", "{}", "--at", "01.12.2099 09:00 UTC+2")
+        rig.verb("enqueue", "image", "{}", "--at", "01.12.2099 09:00 UTC+2")
         self.assertIn("2099-12-01 07:00:00 UTC", rig.stderr)
-        rig.run("list", "--since", "01/02/2026", status=2)
+        rig.verb("list", "--since", "01/02/2026", status=2)
         self.assertIn("either order", rig.stderr)
 
 

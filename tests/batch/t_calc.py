@@ -101,7 +101,7 @@ class Calc(TestCase):
         subprocess.run(
             ["soffice", "--headless", "--convert-to", "csv:Text - txt - csv (StarCalc):44,34,76", "shown.xlsx"],
             cwd=rig.dir,
-            env=rig.env,
+            env=rig.environment,
             check=True,
             capture_output=True,
         )

@@ -16,7 +16,7 @@ import unittest
 import urllib.request
 
 from harness import processes
-from harness.batch_rig import Rig
+from harness.batch_rig import BatchRig
 from harness.testcase import TestCase
 from mocks.batch_apis import Batches
 from mocks.image_vendor import Vendor
@@ -67,7 +67,7 @@ class Output:
 
 class Case(TestCase):
     def setUp(self):
-        self.rig = rig = Rig()
+        self.rig = rig = BatchRig()
         self.bills = collections.Counter()
         rig.vendor.RequestHandlerClass, rig.fault, rig.failures = Moody, None, 0
         rig.batches = Batches(self.answer)
@@ -102,7 +102,7 @@ class Case(TestCase):
         ]
 
     def follow(self, *words):
-        process = self.rig.start(*words, stderr=subprocess.STDOUT)
+        process = self.rig.payonce(*words, stderr=subprocess.STDOUT)
         self.addCleanup(lambda: (process.terminate(), process.wait(), process.stdin.close()))
         return process, Output(process.stdout)
 
@@ -159,7 +159,7 @@ class Service(Case):
         self.assertIn("1 row is not finished", output.text)
         self.assertNotIn("1 of 1 done", output.text)
         for _ in range(2):
-            self.assertIn("1 of 1 done", rig.run(*CLIP))
+            self.assertIn("1 of 1 done", rig.verb(*CLIP))
         self.assertEqual((len(rig.bought), len(list(rig.dir.glob("out/*.png")))), (1, 1))
 
     def test_every_command_shows_it_until_it_ends(self):
@@ -171,8 +171,8 @@ class Service(Case):
         watch.wait(want)
         watch_json.wait(want)
         for words in ["show", "1"], ["show", "--job", "1"], ["status"]:
-            self.assertIn(want, rig.run(*words))
-            self.assertIn(want, rig.run(*words, "--json"))
+            self.assertIn(want, rig.verb(*words))
+            self.assertIn(want, rig.verb(*words, "--json"))
         for path in "/task/1", "/job/1", "/live":
             self.assertRegex(self.page(path), f"{want}.* &lt;b&gt;")
         written = self.column("xmin, last_error")
@@ -197,7 +197,7 @@ class Service(Case):
             *CLIP,
             user=processes.ordinary("postgres"),
             cwd=self.rig.dir,
-            env=self.rig.env,
+            env=self.rig.environment,
             stdout=theirs,
         )
         self.addCleanup(lambda: (process.kill(), process.wait()))
@@ -210,16 +210,16 @@ class Service(Case):
 
     def test_a_parked_task_keeps_it_until_a_purge(self):
         self.rig.fault = "GET /files/", 410, {"message": "The fox has left"}
-        self.assertIn("download: http 410: The fox has left", self.rig.run(*CLIP, status=1))
+        self.assertIn("download: http 410: The fox has left", self.rig.verb(*CLIP, status=1))
         self.assertIn("download: http 410: The fox has left", self.column("detail"))
-        self.rig.run("resolve", "1", "failed", "--actor", "ann", "--note", "a test")
+        self.rig.verb("resolve", "1", "failed", "--actor", "ann", "--note", "a test")
         self.rig.sql("UPDATE payonce.generation_task SET last_error = detail")
         self.rig.sql("SELECT payonce.purge_content(ARRAY[1::bigint])")
         self.assertNotIn("has left", self.column("generation_task"))
 
     def test_a_deadline_that_passed_unwatched(self):
         self.rig.fault = "/status$", 200, '{"status": "IN_PROGRESS"}'
-        self.rig.run(*CLIP, "--no-wait")
+        self.rig.verb(*CLIP, "--no-wait")
         processes.wait(lambda: self.column("status") == "SUBMITTED", "the submit")
         self.rig.sql("""UPDATE payonce.generation_task SET poll_deadline_at = now() - interval '1 day',
             submitted_at = now() - interval '3 days'""")
@@ -229,7 +229,7 @@ class Service(Case):
         processes.wait(lambda: self.column("last_error"), "a failed poll")
         self.assertEqual(self.column("status"), "SUBMITTED")
         self.rig.fault = None
-        self.rig.run(*CLIP)
+        self.rig.verb(*CLIP)
         self.assertEqual(len(self.rig.bought), 1)
 
 
@@ -248,7 +248,7 @@ class VendorBatch(Case):
 class RealMoney(Case):
     def finish(self, words):
         self.rig.fault = None
-        self.rig.run(*words)
+        self.rig.verb(*words)
         self.assertEqual(list(self.bills.values()), [1, 1])
 
     def test_closing_lines_repeat_it(self):
@@ -263,7 +263,7 @@ class RealMoney(Case):
         self.finish(self.half("groq"))
 
     def test_a_plan_without_vendor_batches(self):
-        self.rig.env["GEMINI_API_KEY"] = "not-a:key"
+        self.rig.environment["GEMINI_API_KEY"] = "not-a:key"
         for provider, pattern, status, want in (
             ("groq", "POST /files", 403, "upload"),
             ("gemini", ":batchGenerate", 400, "create"),
@@ -271,7 +271,7 @@ class RealMoney(Case):
             with self.subTest(provider):
                 self.rig.fault = pattern, status, {"message": "Not on this plan", "status": "FAILED_PRECONDITION"}
                 words = [*self.half(provider), "--state", provider]
-                error = json.loads(self.rig.run(*words, "--json", status=1).splitlines()[-1])["errors"][0]
+                error = json.loads(self.rig.verb(*words, "--json", status=1).splitlines()[-1])["errors"][0]
                 self.assertEqual((error["tasks"], error["last_error"]), (2, f"{want}: http {status}: Not on this plan"))
                 self.finish(words)
                 self.bills.clear()
@@ -279,7 +279,7 @@ class RealMoney(Case):
 
     def test_a_key_that_is_refused_for_polls(self):
         self.rig.fault = "GET /batches/", 401, {"message": "Wrong key"}
-        self.assertIn("poll: http 401: Wrong key", self.rig.run(*self.half("groq"), status=1))
+        self.assertIn("poll: http 401: Wrong key", self.rig.verb(*self.half("groq"), status=1))
         self.finish(self.half("groq"))
 
     def test_an_empty_account_ends_even_a_batch_of_one_row(self):
@@ -287,20 +287,20 @@ class RealMoney(Case):
         rig.fault = "POST /a/b", 402, {"message": "Add credits"}
         for _ in range(2):
             before = rig.failures
-            self.assertRegex(rig.run(*words, status=1), "(?s)Add credits.*refuses the key or the account")
+            self.assertRegex(rig.verb(*words, status=1), "(?s)Add credits.*refuses the key or the account")
             self.assertGreater(rig.failures, before)
         rig.fault = None
         for _ in range(2):
-            self.assertIn("1 of 1 done", rig.run(*words))
+            self.assertIn("1 of 1 done", rig.verb(*words))
         self.assertEqual(len(rig.bought), 1)
 
     def test_a_page_instead_of_a_vendor_batch(self):
         self.rig.fault = "POST /batches", 200, PAGE
-        out = self.rig.run(*self.half("groq"), status=1)
+        out = self.rig.verb(*self.half("groq"), status=1)
         self.assertRegex(out, "(?s)create: http 200: an HTML page.*2 parked")
 
     def test_run(self):
-        del self.rig.env["GROQ_API_KEY"]
+        del self.rig.environment["GROQ_API_KEY"]
         self.rig.fault = "GET /files/", 503, {"message": "Not now"}
         process, output = self.follow(
             "run",

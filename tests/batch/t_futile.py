@@ -6,7 +6,7 @@ import re
 import subprocess
 import unittest
 
-from harness.batch_rig import Rig
+from harness.batch_rig import BatchRig
 from harness.testcase import TestCase
 from mocks.image_vendor import Vendor
 
@@ -31,10 +31,10 @@ class Picky(Vendor):
 class Futile(TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.rig = rig = Rig()
+        cls.rig = rig = BatchRig()
         rig.vendor.RequestHandlerClass = Picky
-        rig.run("budget", "--limit", "none")
-        console = rig.start("console", stderr=subprocess.STDOUT)  # It keeps the database running.
+        rig.verb("budget", "--limit", "none")
+        console = rig.payonce("console", stderr=subprocess.STDOUT)  # It keeps the database running.
         cls.addClassCleanup(console.communicate, timeout=120)
         cls.addClassCleanup(console.terminate)
 
@@ -47,7 +47,7 @@ class Futile(TestCase):
         rig.seen, rig.refuse = collections.Counter(), refuse
         rig.write("rows.csv", "n\n" + "".join(f"{n}\n" for n in range(rows)))
         return " ".join(
-            rig.run(
+            rig.verb(
                 "batch",
                 provider,
                 "rows.csv",

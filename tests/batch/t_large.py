@@ -6,7 +6,7 @@ import random
 import unittest
 
 from harness import processes
-from harness.batch_rig import Rig
+from harness.batch_rig import BatchRig
 from harness.testcase import TestCase
 
 FILES = {
@@ -22,14 +22,14 @@ def encoded(name):
 class Large(TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.rig = rig = Rig('kind image { provider = fal model = "a/b" }')
+        cls.rig = rig = BatchRig('kind image { provider = fal model = "a/b" }')
         rig.serve("state")
         cls.addClassCleanup(rig.stop)
         for name, data in FILES.items():
             rig.write(name, data)
 
     def buy(self, members):
-        self.rig.run("enqueue", "image", "--wait", stdin=json.dumps(members))
+        self.rig.verb("enqueue", "image", "--wait", stdin=json.dumps(members))
         return json.loads(self.rig.bought[-1])
 
     def test_every_form(self):
@@ -60,7 +60,7 @@ class Large(TestCase):
             self.assertIn("not the next part", rig.sql(part % (at, size), status=1))
         rig.sql(part % (1000000, 1000000))
         bought = len(rig.bought)
-        rig.run(
+        rig.verb(
             "enqueue",
             "image",
             "--wait",
@@ -79,7 +79,7 @@ class Large(TestCase):
             ("prompt\n#N/A\n" + "\n" * 1000001, False),
         ):
             rig.write("rows", text)
-            rig.run("batch", "image", "rows", "--out", "out", "--yes", status=1)
+            rig.verb("batch", "image", "rows", "--out", "out", "--yes", status=1)
             self.assertEqual(
                 ("at most 1000000 rows" in rig.stderr, "line 2" in rig.stderr), (is_refused, not is_refused)
             )

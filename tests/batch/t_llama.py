@@ -61,13 +61,13 @@ class Llama(TestCase):
             "--set",
             "temperature=0",
         ]
-        with rig.start(*command) as process:
+        with rig.payonce(*command) as process:
             processes.wait(lambda: len(rig.bought) > ROWS // 3, seconds=180)
             process.kill()
-        rig.run(*command, status=1)
+        rig.verb(*command, status=1)
         parked = [row for row in rig.results("triaged").values() if row["status"] == "parked"]
         self.assertEqual((len(rig.bought), len(set(rig.bought)), len(parked)), (ROWS, ROWS, ROWS // 100))
-        rig.run(*command, "--retry-parked")
+        rig.verb(*command, "--retry-parked")
         self.assertEqual({t for t, n in collections.Counter(rig.bought).items() if n > 1}, set(rig.failed))
         self.assertEqual(
             rig.answers("triaged")[1:],

@@ -6,7 +6,7 @@ import random
 import subprocess
 import unittest
 
-from harness.batch_rig import Rig
+from harness.batch_rig import BatchRig
 from harness.testcase import TestCase
 from mocks.image_vendor import Vendor, png
 
@@ -44,9 +44,9 @@ class MediaHandler(Vendor):
 class Media(TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.rig = rig = Rig()
+        cls.rig = rig = BatchRig()
         rig.vendor.RequestHandlerClass = MediaHandler
-        rig.env |= {
+        rig.environment |= {
             "OPENAI_API_KEY": "not-a:key",
             "OPENAI_BASE_URL": f"{rig.base}/v1",
             "GEMINI_API_KEY": "not-a:key",
@@ -57,8 +57,8 @@ class Media(TestCase):
             "LUMAAI_BASE_URL": f"{rig.base}/v1",
         }
         rig.write("mug.png", png(b"mug"))
-        rig.run("budget", "--limit", "none")
-        console = rig.start("console", stderr=subprocess.STDOUT)  # It keeps the database running.
+        rig.verb("budget", "--limit", "none")
+        console = rig.payonce("console", stderr=subprocess.STDOUT)  # It keeps the database running.
         cls.addClassCleanup(console.communicate)
         cls.addClassCleanup(console.terminate)
 
@@ -67,7 +67,7 @@ class Media(TestCase):
         rig, out = self.rig, model.replace("/", "-")
         rig.seen = []
         rig.write("rows.csv", rows)
-        rig.run("batch", model, "rows.csv", "--out", out, "--real-money", "--yes", *more, status=status)
+        rig.verb("batch", model, "rows.csv", "--out", out, "--real-money", "--yes", *more, status=status)
         return sorted(
             path.name
             for path in rig.dir.glob(f"{out}/[!.]*")

@@ -10,6 +10,7 @@ import re
 import unittest
 
 from harness import home
+from harness.account import finish
 from harness.testcase import TestCase
 from mocks.media_vendor import MediaVendor
 
@@ -31,7 +32,7 @@ class Models(TestCase):
 
     def batch(self, model, out, rows, *more, status=0):
         self.user.write(f"{out}.csv", "p\n" + "".join(f"{row}\n" for row in rows))
-        return home.finish(
+        return finish(
             self.user.start(
                 "payonce",
                 "batch",
@@ -58,7 +59,7 @@ class Models(TestCase):
         self.assertIn(f"gpt-image-1 was shut down on 2026-10-23; its successor is {FLARE}", " ".join(said.split()))
         command = re.search(rf"the others from {FLARE}:\n(.*)", said)[1]
         for expected in [(row, FLARE) for row in "cde"], []:
-            home.finish(self.user.start("sh", "-c", command), None)
+            finish(self.user.start("sh", "-c", command), None)
             self.assertEqual(media_vendor.take(), expected)
         self.assertEqual((self.user.dir / "ended/1.png").read_bytes(), first)
         self.assertEqual(len(list(self.user.dir.glob("ended/*.png"))), 4)
@@ -70,7 +71,7 @@ class Models(TestCase):
 
     def paste_model(self, said, model, status=0):
         command = re.search(r"in place of NAME.*\n(.*)", said)[1].replace("NAME", model)
-        return home.finish(self.user.start("sh", "-c", command), status)
+        return finish(self.user.start("sh", "-c", command), status)
 
     def test_the_rows_of_a_refused_model_stay(self):
         media_vendor = self.media_vendor
@@ -231,7 +232,7 @@ class Models(TestCase):
         self.assertEqual(self.media_vendor.take(), [])
         command = re.search(r"(?m)^ *(payonce .*--estimate) USD", said)[1] + " 0.8"
         for expected in 2, 0:
-            home.finish(self.user.start("sh", "-c", command), None)
+            finish(self.user.start("sh", "-c", command), None)
             self.assertEqual(len(self.media_vendor.take()), expected)
 
         more = "--model", "kling-10", *more[2:]

@@ -3,6 +3,7 @@
 import unittest
 
 from harness import home, processes
+from harness.account import finish
 from harness.testcase import TestCase
 from mocks.rate_limited_vendor import TOKENS_IN, TOKENS_OUT, RateLimitedVendor
 
@@ -37,20 +38,20 @@ class Pace(TestCase):
         first.communicate()
         vendor.seconds = 0
         vendor.gate.set()
-        self.assertIn("--max-spend", home.finish(self.start(vendor, *words), 1))
+        self.assertIn("--max-spend", finish(self.start(vendor, *words), 1))
         self.assertEqual(set(vendor.charges.values()), {1})
         self.assertTrue(0.029 < len(vendor.charges) * (TOKENS_IN * 0.15 + TOKENS_OUT * 0.6) / 1e6 <= 0.03)
 
     def test_less_than_a_dollar_is_in_flight(self):
         """A row costs $0.08625, so eleven cost $0.95."""
         vendor = RateLimitedVendor(seconds=0.5, tokens_out=500)
-        home.finish(self.start(vendor, "gpt-4.5-preview", 70, "--max-tokens", "500"))
+        finish(self.start(vendor, "gpt-4.5-preview", 70, "--max-tokens", "500"))
         self.assertIn(vendor.most_open, range(9, 12))
 
     def test_two_requests_at_once(self):
         vendor = RateLimitedVendor(seconds=0.3)
         vendor.at_once = 2
-        home.finish(self.start(vendor, "gpt-4o-mini", 12))
+        finish(self.start(vendor, "gpt-4o-mini", 12))
         self.assertEqual(list(vendor.charges.values()), [1] * 12)
 
     def test_it_stays_at_eight(self):
@@ -61,7 +62,7 @@ class Pace(TestCase):
             ["gpt-4o-mini", "--settings", billed],
         ):
             vendor = RateLimitedVendor(seconds=0.3)
-            home.finish(self.start(vendor, model, 48, *more))
+            finish(self.start(vendor, model, 48, *more))
             self.assertLessEqual(vendor.most_open, 8)
 
 

@@ -2,7 +2,7 @@
 
 import unittest
 
-from harness.batch_rig import Rig
+from harness.batch_rig import BatchRig
 from harness.testcase import TestCase, logs_on_failure
 from mocks.image_vendor import Vendor, request_of
 
@@ -37,15 +37,15 @@ class PaidOnce(TestCase):
     def test_a_refused_search_is_not_a_miss(self):
         rig.write("rows", "name,prompt\nfox,lost\n")
         command = "batch", "queued", "rows", "--out", "searched", "--yes"
-        rig.run(*command, status=1)
+        rig.verb(*command, status=1)
         for status, purchases in (401, 1), (403, 1), (404, 1), (200, 2):
             rig.list_status = status
-            rig.run(*command, "--retry-parked", status=1)
+            rig.verb(*command, "--retry-parked", status=1)
             self.assertEqual(len(rig.bought), purchases, status)
 
     def test_a_synchronous_task_succeeds_only_with_its_file(self):
         rig.write("rows", "name,prompt\nfox,kept\nowl,expired\n")
-        rig.run("batch", "direct", "rows", "--out", "direct", "--yes", status=1)
+        rig.verb("batch", "direct", "rows", "--out", "direct", "--yes", status=1)
         self.assertEqual(
             rig.sql(
                 "SELECT status, reason, result IS NOT NULL FROM payonce.generation_task "
@@ -57,6 +57,6 @@ class PaidOnce(TestCase):
 
 
 if __name__ == "__main__":
-    rig = Rig("""kind queued { provider = fal  model = "a/queued" }
+    rig = BatchRig("""kind queued { provider = fal  model = "a/queued" }
     kind direct { provider = fal_direct  model = "a/direct" }""")
     unittest.main()

@@ -7,7 +7,7 @@ import shlex
 import unittest
 
 import xlsxwriter
-from harness.batch_rig import Rig
+from harness.batch_rig import BatchRig
 from harness.testcase import TestCase
 from mocks.image_vendor import Vendor, png
 
@@ -50,17 +50,17 @@ class Case(TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.rig = rig = Rig()
+        cls.rig = rig = BatchRig()
         rig.vendor.RequestHandlerClass = Billing
         with open(rig.dir / "loopback.conf", "a") as conf:
             conf.write(f'provider elevenlabs {{ base = "{rig.base}/v1" key_hosts = {{}} }}\n')
         keys = dict.fromkeys(("ELEVENLABS_API_KEY", "OPENAI_API_KEY"), "not-a:key")
-        rig.env |= keys | {"OPENAI_BASE_URL": f"{rig.base}/v1"}
+        rig.environment |= keys | {"OPENAI_BASE_URL": f"{rig.base}/v1"}
 
     def run_words(self, *words, status=0):
         """Returns what was bought."""
         self.rig.seen = []
-        self.rig.run(*words, status=status)
+        self.rig.verb(*words, status=status)
         return sorted(self.rig.seen, key=json.dumps)
 
     def batch(self, operand, rows, *more, sheet="rows.csv", out="", **options):
@@ -141,11 +141,11 @@ class Service(Case):
         with open(cls.rig.dir / "loopback.conf", "a") as conf:
             conf.write('kind elevenlabs { provider = elevenlabs  model = "ann" }\n')
             conf.write('kind fal { provider = fal  model = "fal-ai/flux/dev" }\n')
-        del cls.rig.env["GROQ_API_KEY"], cls.rig.env["OPENAI_API_KEY"]
-        cls.rig.service = cls.rig.start("gateway", "--state", "state", "--real-money")
+        del cls.rig.environment["GROQ_API_KEY"], cls.rig.environment["OPENAI_API_KEY"]
+        cls.rig.service = cls.rig.payonce("gateway", "--state", "state", "--real-money")
         cls.addClassCleanup(cls.rig.stop)
         next(line for line in cls.rig.service.stdout if line.startswith("gateway"))
-        cls.rig.env["PAYONCE_CONF"] = f"{cls.rig.dir}/state/payonce.conf"
+        cls.rig.environment["PAYONCE_CONF"] = f"{cls.rig.dir}/state/payonce.conf"
 
     def test_advice_for_a_voice(self):
         self.assert_spoken(self.follow_advice("elevenlabs", DIALOGUE, "--prompt", "{{Line}}"))

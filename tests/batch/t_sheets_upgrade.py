@@ -40,7 +40,7 @@ def begin():
 @testcase.logs_on_failure()
 def setUpModule():
     global rig
-    batch_rig.Rig.is_prepared = False
+    batch_rig.BatchRig.is_prepared = False
     SheetCase.rig = rig = TextRig()
     rig.write("scan.pdf", PDF)
     rig.program = testcase.build_release("38782c24") / "payonce"

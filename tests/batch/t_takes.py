@@ -36,8 +36,8 @@ class Case(TestCase):
     @classmethod
     def setUpClass(cls):
         cls.rig = rig = TakesRig()
-        rig.run("budget", "--limit", "none")
-        console = rig.start("console", stderr=subprocess.STDOUT)  # It keeps the database running.
+        rig.verb("budget", "--limit", "none")
+        console = rig.payonce("console", stderr=subprocess.STDOUT)  # It keeps the database running.
         cls.addClassCleanup(console.communicate, timeout=120)
         cls.addClassCleanup(console.terminate)
 
@@ -77,14 +77,14 @@ class Case(TestCase):
     def paste(self, command):
         """Runs a command in a shell, and returns how many purchases it made."""
         rig, before = self.rig, len(self.rig.bought)
-        path = f"{os.path.dirname(rig.program)}:{rig.env['PATH']}"
+        path = f"{os.path.dirname(rig.program)}:{rig.environment['PATH']}"
         with processes.start(
             "sh",
             "-c",
             f"{command} --yes",
             user=processes.ordinary("postgres"),
             cwd=rig.dir,
-            env=rig.env | {"PATH": path},
+            env=rig.environment | {"PATH": path},
             stdin=subprocess.DEVNULL,
         ) as shell:
             try:
@@ -267,7 +267,7 @@ class Takes(Case):
         self.assertIn(
             'end the prompt with " {{Note}}"',
             " ".join(
-                rig.run(
+                rig.verb(
                     "batch", *self.words("--take", "A=2", "--dry-run", prompt=("--prompt", "A {{Product}} on linen"))
                 ).split()
             ),
@@ -481,7 +481,7 @@ class Takes(Case):
         self.buy()
         first = rig.files(self.out)
         self.buy("--take", "A=2")
-        rig.run("purge", "--job", self.out, "--batches")
+        rig.verb("purge", "--job", self.out, "--batches")
         self.assertEqual(self.buy("--take", "A=1"), [])
         self.assertEqual(rig.files(self.out), first | {"replaced/2-A.png": len(rig.bought) - 1})
         self.assertEqual(self.page().files("A"), {1: "A.png", 2: "replaced/2-A.png"})

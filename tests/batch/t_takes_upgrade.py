@@ -51,7 +51,7 @@ class Release06(TestCase):
             rig.write("rows.csv", "SKU,Product\nA,mug\nB,jug\n")
             self.assertEqual(batch(out), ["A jug"])
             files[out] = rig.files(out)
-        rig.run("purge", "--job", "2", "--batches")
+        rig.verb("purge", "--job", "2", "--batches")
         shutil.rmtree(rig.dir / "kept/replaced")
         shutil.copy(rig.dir / "kept/A.png", rig.dir / "kept/1.png")  # As if --name had been added later.
 

@@ -57,7 +57,7 @@ class Case(TestCase):
 
     def batch(self, rows, *args, kind="chat", status=0):
         rig.write("rows", rows)
-        return rig.run("batch", kind, "rows", "--out", self.out, "--yes", *args, status=status)
+        return rig.verb("batch", kind, "rows", "--out", self.out, "--yes", *args, status=status)
 
     def ask(self, texts, *args, **options):
         rows = sheet(["Id", "Ticket Text"], *enumerate(texts))
@@ -318,10 +318,10 @@ class Answers(Case):
         self.assertIn("--max-tokens", self.ask(texts, "--max-tokens", 5, kind="claude", status=1))
         self.ask(texts, "--max-tokens", 50, kind="claude", status=1)
         self.ask(texts, "--max-tokens", 500, "--retry", kind="claude", status=1)
-        rig.run("hold", "claude", "--note", "test")
+        rig.verb("hold", "claude", "--note", "test")
         self.ask([*texts, "say:queued"], "--max-tokens", 6, "--no-wait", kind="claude")
         self.ask([*texts, "say:queued"], "--max-tokens", 60, "--no-wait", kind="claude")
-        rig.run("release", "claude")
+        rig.verb("release", "claude")
         self.ask([*texts, "say:queued"], "--max-tokens", 60, kind="claude", status=1)
         self.assertEqual([r["max_tokens"] for r in rig.bought], [5, 5, 500, 60])
 
@@ -393,8 +393,8 @@ class Answers(Case):
                 }
             ),
         )
-        job = int(rig.run("job", "job.json"))
-        rig.run("watch", "--job", job, status=1)
+        job = int(rig.verb("job", "job.json"))
+        rig.verb("watch", "--job", job, status=1)
         self.assertEqual(
             {r["messages"][0]["content"] for r in rig.bought if "messages" in r}, {'{"t": "tide"}', "tide"}
         )
@@ -449,10 +449,10 @@ class Orders(Case):
 
     def test_limit_holds_back_the_queue(self):
         texts = [f"say:queued {n}" for n in range(5)]
-        rig.run("hold", "chat", "--note", "test")
+        rig.verb("hold", "chat", "--note", "test")
         self.ask(texts, "--no-wait")
         self.ask(texts, "--no-wait", "--limit", 2)
-        rig.run("release", "chat")
+        rig.verb("release", "chat")
         self.ask(texts, "--limit", 2)
         self.assertEqual(len(rig.bought), 2)
         self.ask(texts)
@@ -499,11 +499,11 @@ class Orders(Case):
         self.ask(["say:early"])
         (self.out / "answers.csv").unlink()
         rig.write("rows", "t\nsay:late\nsay:early\n")
-        rig.run("hold", "chat", "--note", "test")
-        with rig.start("batch", "chat", "rows", "--out", self.out, "--yes", "--prompt", "{{t}}") as process:
+        rig.verb("hold", "chat", "--note", "test")
+        with rig.payonce("batch", "chat", "rows", "--out", self.out, "--yes", "--prompt", "{{t}}") as process:
             processes.wait((self.out / "answers.csv").exists)
             self.assertEqual(rig.answers(self.out)[1:], [["say:early", "early"]])
-            rig.run("release", "chat")
+            rig.verb("release", "chat")
             process.communicate()
         self.assertEqual([row[1] for row in rig.answers(self.out)], ["answer", "late", "early"])
 
@@ -582,14 +582,14 @@ class Meaning(Case):
         self.batch(lines(row, row), status=1)
         self.assertRegex(rig.stderr, r"(?s)line 1: .*gpt-4o-mini.*only gpt-4o.*line 2")
         self.batch(lines(row), "--model", "gpt-4o", kind="mini", status=1)
-        rig.run("enqueue", "chat", json.dumps(row), status=1)
+        rig.verb("enqueue", "chat", json.dumps(row), status=1)
         self.assertIn("gpt-4o-mini", rig.sql(f"SELECT payonce.enqueue('chat', {literal})", 1))
         job = json.dumps({"steps": {"a": {"kind": "chat", "input": row}}})
         self.assertIn("step a", rig.sql(f"SELECT payonce.enqueue_job('{job}')", 1))
         self.assertEqual(rig.bought, [])
         self.batch(lines(row), kind="mini")
         self.batch(lines(row), kind="any")
-        rig.run("enqueue", "mini", json.dumps(row), "--wait")
+        rig.verb("enqueue", "mini", json.dumps(row), "--wait")
         self.assertEqual([r["model"] for r in rig.bought], ["gpt-4o-mini"] * 3)
 
     def test_order_from_before_the_kind_was_known(self):
@@ -597,10 +597,10 @@ class Meaning(Case):
         for kind, status in ("mini", 0), ("chat", 1):
             task = rig.sql(f"""SELECT payonce.add_task('{kind}', {literal}, NULL, 'early {kind}', 100,
                 NULL, NULL, NULL, NULL, NULL, NULL)""")
-            rig.run("watch", task, status=status)
+            rig.verb("watch", task, status=status)
             self.assertEqual(rig.sql(f"SELECT payonce.enqueue('{kind}', {literal}, NULL, 'early {kind}')"), task)
         self.assertIn("gpt-4o-mini", rig.sql(f"SELECT detail FROM payonce.generation_task WHERE id = {task}"))
-        rig.run("retry", task, "--yes", status=1)
+        rig.verb("retry", task, "--yes", status=1)
         self.assertEqual([r["model"] for r in rig.bought], ["gpt-4o-mini"])
 
     def test_bought_rows_stay_bought(self):
@@ -697,13 +697,15 @@ class Meaning(Case):
 
     def test_dates_and_gaps_in_a_bill(self):
         rig.write("bill.csv", "date,model,amount\n02/12/2026,m,1\n13/12/2026,m,2\n14/12/2026,m,\n")
-        self.assertRegex(rig.run("reconcile", "openai_chat", "bill.csv"), "(?s)line 4: the amount is empty.*2026-12-02")
+        self.assertRegex(
+            rig.verb("reconcile", "openai_chat", "bill.csv"), "(?s)line 4: the amount is empty.*2026-12-02"
+        )
 
     def test_deliveries(self):
         self.addCleanup(rig.sql, "DELETE FROM payonce.kind WHERE kind = 'webhook-x'")
         rig.sql("INSERT INTO payonce.kind (kind, by_host, events) VALUES ('webhook-x', 'x', '{task.succeeded}')")
-        rig.run("enqueue", "chat", json.dumps(chat("hi")), "--dedupe", "order-7", "--wait")
-        self.assertIn("webhook-x", rig.run("list"))
+        rig.verb("enqueue", "chat", json.dumps(chat("hi")), "--dedupe", "order-7", "--wait")
+        self.assertIn("webhook-x", rig.verb("list"))
         in_console = (
             "SELECT DISTINCT kind FROM payonce.find_tasks(NULL, %s, NULL, NULL, NULL, NULL, NULL, NULL, 9, true)"
         )

@@ -343,7 +343,7 @@ class Unread(Case):
         (command,) = re.findall(r"(?m)^    (\S*payonce .*)", rig.stderr)
         rig.bought.clear()
         for _ in range(2):
-            rig.run(*shlex.split(command)[1:])
+            rig.verb(*shlex.split(command)[1:])
         return rig.bought
 
     def test_pictures(self):
@@ -383,7 +383,7 @@ class Unread(Case):
 
     def test_a_folder_in_place_of_its_listing(self):
         self.ask("text\na\n")
-        rig.run("batch", "chat", self.out, "--out", "next", "--prompt", "Shorten {{answer}}", "--yes", status=1)
+        rig.verb("batch", "chat", self.out, "--out", "next", "--prompt", "Shorten {{answer}}", "--yes", status=1)
         self.assertEqual(len(self.paste()), 1)
 
     def test_empty_columns(self):

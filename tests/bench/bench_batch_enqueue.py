@@ -8,7 +8,7 @@ import re
 import sys
 import time
 
-from harness.batch_rig import Rig
+from harness.batch_rig import BatchRig
 
 PROMPT = "a white ceramic mug on an oak table in soft morning light number "
 
@@ -28,7 +28,7 @@ def since(start):
 
 def batch(rows):
     start, peak = clocks(), 0
-    with rig.start("batch", "image", "rows.csv", "--out", rows, "--yes", "--no-wait") as process:
+    with rig.payonce("batch", "image", "rows.csv", "--out", rows, "--yes", "--no-wait") as process:
         while process.poll() is None:
             status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
             peak = max([peak, *map(int, re.findall(r"VmHWM:\s*(\d+)", status))])
@@ -46,11 +46,11 @@ def plain_sql(rows):
 
 
 if __name__ == "__main__":
-    rig = Rig('kind image { provider = fal model = "a/b" estimate = "0.03" }')
+    rig = BatchRig('kind image { provider = fal model = "a/b" estimate = "0.03" }')
 
     rig.serve("state")
     try:
-        rig.run("hold", "image", "--note", "benchmark")
+        rig.verb("hold", "image", "--note", "benchmark")
         for rows in map(int, sys.argv[1:] or [10000, 100000]):
             rig.write("rows.csv", "name,prompt,seed\n" + "".join(f"SKU-{n},{PROMPT}{n},{n}\n" for n in range(rows)))
             print(f"{rows} rows: batch {batch(rows)}; again {batch(rows)}; SQL {plain_sql(rows)}", flush=True)

@@ -14,6 +14,7 @@ import time
 import urllib.request
 
 from harness import home, processes
+from harness.account import finish
 from mocks.rate_limited_vendor import RateLimitedVendor
 from mocks.server import Handler, Server
 
@@ -89,7 +90,7 @@ def watch(user, process, idle=None, status=0):
 
     threading.Thread(target=sample, daemon=True).start()
     try:
-        home.finish(process, status)
+        finish(process, status)
     finally:
         done.set()
     kept, whole = (most - base for most, base in zip(peak, idle or (0, 0), strict=True))
@@ -112,7 +113,7 @@ def instance(name):
         }
         holder = user.hold()
         yield user, vendor, megabytes(user)
-        home.finish(holder)
+        finish(holder)
 
 
 def batch(user, *words):
@@ -154,7 +155,7 @@ def two_at_once(name):
         process = batch(user, "gpt-4o-mini", "--prompt", "{{text}}")
         processes.wait(lambda: ours.accepted, "the first request")
         list(pool.map(lambda _: urllib.request.urlopen(peers.url, b'{"model": "m"}').read(), range(40)))
-        home.finish(process)
+        finish(process)
     assert list(ours.charges.values()) == [1] * 40
     shares = [40 / (vendor.answered[-1] - vendor.accepted[0]) for vendor in (ours, peers)]
     return f"{shares[0]:.0%} of its pace, {len(ours.refused)} refused; plain client {shares[1]:.0%}"

@@ -49,15 +49,15 @@ def measure(rows: int, bought: int) -> str:
     said = json.dumps(ANSWER).replace('"', '""')
     rig.write("rows.csv", "Id,Ticket\n" + "".join(f'{n},"{n} {TICKET}say:{said}"\n' for n in range(rows)))
     out, peak = rig.dir / str(rows), 0
-    rig.run("hold", "local", "--note", "benchmark")
+    rig.verb("hold", "local", "--note", "benchmark")
     if bought < rows:
-        rig.run(*command(rows), "--no-wait")
+        rig.verb(*command(rows), "--no-wait")
         complete(rows - bought)
-    with rig.start(*command(rows)) as process:
+    with rig.payonce(*command(rows)) as process:
         is_held = True
         while process.poll() is None:
             if is_held and (out / ("answers.csv" if bought < rows else ".payonce-batch")).exists():
-                is_held = not rig.run("release", "local")
+                is_held = not rig.verb("release", "local")
             status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
             peak = max([peak, *map(int, re.findall(r"VmHWM:\s*(\d+)", status))])
             time.sleep(0.02)

@@ -14,6 +14,7 @@ import statistics
 import sys
 
 from harness import home
+from harness.account import finish
 
 PR_SET_CHILD_SUBREAPER = 36
 CALLS = 300
@@ -28,7 +29,7 @@ MANY = (
 
 def milliseconds(h, *words):
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    home.finish(h.start("payonce", *words))
+    finish(h.start("payonce", *words))
     with contextlib.suppress(ChildProcessError):
         while True:
             os.wait()

@@ -9,8 +9,8 @@ import statistics
 import subprocess
 
 from harness import preload_rig
+from harness.account import finish
 from harness.preload_rig import PYTHON, PreloadRig
-from harness.run_rig import finish
 
 STARTS = 40
 PROGRAMS = [
@@ -35,7 +35,7 @@ if __name__ == "__main__":
     preload_rig.isolate()
     with PreloadRig() as rig:
         environments = [
-            json.loads(finish(rig.run("bench", "node", "-p", "JSON.stringify(process.env)", more=more))[0])
+            json.loads(finish(rig.start_run("bench", "node", "-p", "JSON.stringify(process.env)", more=more)))
             for more in (["--no-preload"], ["--stop"])
         ]
         print(

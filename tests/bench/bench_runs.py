@@ -13,6 +13,7 @@ import sys
 import time
 
 from harness import processes, run_rig
+from harness.account import finish
 
 BODY = json.dumps({"model": "gpt-4o-mini", "max_tokens": 1000, "messages": ["tag1"]})
 
@@ -62,10 +63,10 @@ def side_by_side():
     """The first round under payonce also starts its workers."""
     for n in range(3):
         direct, ours = (
-            float(run_rig.finish(start())[0])
+            float(finish(start()))
             for start in (
                 lambda: site.start(sys.executable, "-c", THREADS),
-                lambda n=n: site.run(f"threads{n}", sys.executable, "-c", THREADS),
+                lambda n=n: site.start_run(f"threads{n}", sys.executable, "-c", THREADS),
             )
         )
         print(
@@ -77,7 +78,7 @@ def side_by_side():
 def start_time():
     processes.wait(lambda: not (site.state / "secrets/openai").exists(), "the instance to stop")
     began = time.perf_counter()
-    run_rig.finish(site.run("start", "true"))
+    finish(site.start_run("start", "true"))
     return time.perf_counter() - began
 
 
@@ -87,7 +88,7 @@ def main():
 
     CALLS = int(sys.argv[1]) if len(sys.argv) > 1 else 10000
 
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         print(
             f"--real-money starts in {start_time():.1f} s the first time, and then in "
             f"{statistics.median(start_time() for _ in range(3)):.1f} s"

@@ -9,7 +9,8 @@ import tempfile
 import unittest
 
 from harness import home, processes, testcase
-from harness.home import finish, read_until
+from harness.account import counts, finish
+from harness.home import read_until
 from mocks.docker_daemon import Daemon
 
 BATCH = "payonce batch gpt-5.4-mini rows.csv --out out --real-money --yes --concurrency 2 --prompt '{{tag}}'"
@@ -106,7 +107,7 @@ class Shell(BothWrappers, Case):
             command = advice(self.type(run, 2, PAYONCE_OPTIONS=options))
             for _ in range(2):
                 self.type(command)
-            self.assertEqual(home.counts(self.type(run, PAYONCE_OPTIONS=options)), (1, 0))
+            self.assertEqual(counts(self.type(run, PAYONCE_OPTIONS=options)), (1, 0))
         holder = self.start("payonce run ids --real-money -- sh -c 'echo begun; cat'", PAYONCE_OPTIONS=options)
         read_until(holder, "begun")
         self.assertIn("nothing was changed", self.type(advice(self.type(run, 2)), 2))

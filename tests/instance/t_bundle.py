@@ -8,6 +8,7 @@ import sys
 import zipfile
 
 from harness import home, processes
+from harness.account import counts, finish
 
 
 def main():
@@ -64,21 +65,21 @@ def main():
             top = top.rename(h.dir / place)
             path = f"{top}/bin:/usr/bin:/bin"
             holder = h.hold(PATH=path)
-            assert home.counts(h.run("night", *home.ask("tag1"), PATH=path)) == expected
+            assert counts(h.run("night", *home.ask("tag1"), PATH=path)) == expected
             for process in processes.family({h.keeper().session}):
                 maps = pathlib.Path(f"/proc/{process.pid}/maps")
                 text = maps.read_text() if os.access(maps, os.R_OK) else ""
                 foreign = re.findall(r" /(?:usr/)?lib\S*/(?!libnss)(lib\w{4,}\.so\S*)", text)
                 assert all(re.match("lib(pthread|resolv|util|cap)", name) for name in foreign), foreign
-            home.finish(holder)
+            finish(holder)
         h.await_stop()
         # The users of earlier bundles have states of this version.
         assert (h.state / "pg/PG_VERSION").read_text() == "17\n"
         # A system installation opens the bundle's state, and the reverse.
         system = f"{home.programs()}:/usr/bin:/bin"
-        assert home.counts(h.run("night", *home.ask("tag1"), PATH=system)) == (1, 0)
+        assert counts(h.run("night", *home.ask("tag1"), PATH=system)) == (1, 0)
         for path_, expected in (system, (0, 1)), (path, (1, 0)):
-            assert home.counts(h.run("day", *home.ask("tag2"), more=["--state", "s"], PATH=path_)) == expected
+            assert counts(h.run("day", *home.ask("tag2"), more=["--state", "s"], PATH=path_)) == expected
             h.await_stop()
         subprocess.run([home.SOURCES / "tests/python", "runs/t_tutorial.py", wheel], check=True)
     finally:

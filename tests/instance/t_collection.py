@@ -10,7 +10,7 @@ import threading
 import unittest
 
 from harness import home, processes
-from harness.home import finish
+from harness.account import finish
 from harness.two_projects import Noting, Projects
 
 TOKEN = "made-up-replicate-key-0003"

@@ -5,7 +5,7 @@ import signal
 import unittest
 
 from harness import home, processes
-from harness.home import finish
+from harness.account import finish
 from harness.two_projects import OTHER_KEY
 from t_collection import CLIPS, COLLECTING, PREDICT, TOKEN, Clips, Slow
 

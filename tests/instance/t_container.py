@@ -7,8 +7,9 @@ import signal
 import subprocess
 import unittest
 
-from harness import home, processes
-from harness.home import ask, finish
+from harness import processes
+from harness.account import counts, finish
+from harness.home import ask
 from harness.testcase import need
 from t_collection import PREDICT, TOKEN, Clips
 
@@ -106,7 +107,7 @@ class Container(Clips):
                 self.vendor.gate.set()
                 self.assertNotIn("still open", self.end(container, 3))
                 self.assert_stopped()
-                self.assertEqual(home.counts(self.end(self.contain(*run(name, *ask("tag1 held"))))), (1, 0))
+                self.assertEqual(counts(self.end(self.contain(*run(name, *ask("tag1 held"))))), (1, 0))
                 self.assertEqual(self.bill(), ["tag1"])
 
     def test_an_accepted_job_is_awaited_but_no_other_command(self):
@@ -138,7 +139,7 @@ class Container(Clips):
         self.end(container, 75)
         self.assert_stopped()
         self.assertEqual(self.bill(), ["tag1"])
-        self.assertEqual(home.counts(self.end(self.contain(*run("stubborn", *ask("tag1 held", "tag2"))))), (1, 1))
+        self.assertEqual(counts(self.end(self.contain(*run("stubborn", *ask("tag1 held", "tag2"))))), (1, 1))
 
     def test_a_second_signal_ends_the_wait(self):
         container = self.begin_call(*run("twice", *ask("tag1 held")))

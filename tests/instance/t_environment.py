@@ -9,8 +9,8 @@ import subprocess
 import unittest
 
 from harness import home
-from harness.account import SOURCES
-from harness.home import ask, counts, finish, read_until
+from harness.account import SOURCES, counts, finish
+from harness.home import ask, read_until
 from harness.testcase import TestCase
 
 LIBPQ = {

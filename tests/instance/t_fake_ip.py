@@ -7,7 +7,7 @@ import sys
 import unittest
 
 from harness import home, processes, testcase
-from harness.home import finish
+from harness.account import finish
 from mocks.server import Handler, Server
 from mocks.tls_vendor import PNG
 

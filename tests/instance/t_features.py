@@ -9,7 +9,8 @@ import subprocess
 import unittest
 
 from harness import home, processes
-from harness.home import ask, counts, finish
+from harness.account import counts, finish
+from harness.home import ask
 from harness.testcase import TestCase, need
 
 USER = processes.USER and (

@@ -4,7 +4,7 @@ import re
 import unittest
 
 from harness import bill, home, processes
-from harness.home import finish
+from harness.account import finish
 from harness.testcase import TestCase
 from mocks.batch_apis import Batches
 from mocks.billing_vendor import BillingHandler

@@ -6,7 +6,8 @@ import signal
 import unittest
 
 from harness import home, processes
-from harness.home import ask, finish, read_until
+from harness.account import finish
+from harness.home import ask, read_until
 from harness.testcase import TestCase
 from mocks.billing_vendor import BillingHandler
 

@@ -5,7 +5,7 @@ import shutil
 import unittest
 
 from harness import home, processes
-from harness.home import counts, finish
+from harness.account import counts, finish
 from harness.testcase import need
 from t_features import USER, Base, run
 

@@ -8,7 +8,8 @@ import signal
 import unittest
 
 from harness import home
-from harness.home import ask, finish
+from harness.account import finish
+from harness.home import ask
 from harness.two_projects import Projects
 
 HASHED = r"--[0-9a-f]{12}"

@@ -11,7 +11,8 @@ import unittest
 import urllib.request
 
 from harness import home, postgres, processes
-from harness.home import KEY, ask, counts, finish, read_until, replicate
+from harness.account import counts, finish
+from harness.home import KEY, ask, read_until, replicate
 from harness.testcase import TestCase
 from mocks.billing_vendor import BillingVendor
 

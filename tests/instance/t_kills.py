@@ -15,6 +15,7 @@ import sys
 import time
 
 from harness import home, processes
+from harness.account import finish
 
 ROLES = {
     "keeper": "--keeper",
@@ -79,7 +80,7 @@ def strike(process, role, tags):
 def check(command, tags):
     """Each call has its one answer, or is parked."""
     process = h.start(*command)
-    out = home.finish(process, None)
+    out = finish(process, None)
     if command[1] == "batch":
         assert (h.dir / command[5] / "results.csv").exists(), out
         with (h.dir / command[5] / "results.csv").open(encoding="utf-8-sig") as file:

@@ -6,7 +6,8 @@ import signal
 import unittest
 
 from harness import home, processes
-from harness.home import finish, read_until, replicate
+from harness.account import finish
+from harness.home import read_until, replicate
 from harness.testcase import TestCase
 from mocks.batch_apis import Batches
 from mocks.billing_vendor import BillingHandler

@@ -5,7 +5,7 @@ import re
 import unittest
 
 from harness import home
-from harness.home import finish
+from harness.account import finish
 from harness.testcase import TestCase
 from mocks.billing_vendor import BillingHandler
 

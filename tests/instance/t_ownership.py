@@ -5,7 +5,8 @@ import random
 import unittest
 
 from harness import home, processes
-from harness.home import KEY, ask, counts
+from harness.account import counts, finish
+from harness.home import KEY, ask
 from harness.two_projects import BACKGROUND, OTHER_KEY, Noting, Projects
 from mocks.batch_apis import Batches
 from mocks.tls_vendor import PNG
@@ -70,7 +71,7 @@ class Ownership(Projects):
             FROM payonce.generation_task WHERE input::text LIKE '%tag82%'"""),
             "t",
         )
-        home.finish(holder)
+        finish(holder)
 
     def test_open_calls_wait_for_their_run(self):
         h = self.h

@@ -7,8 +7,8 @@ import subprocess
 import unittest
 
 from harness import home, postgres, testcase
-from harness.account import SOURCES
-from harness.home import ask, counts, finish
+from harness.account import SOURCES, counts, finish
+from harness.home import ask
 
 
 def version(programs):

@@ -9,7 +9,8 @@ import types
 import unittest
 
 from harness import home, processes
-from harness.home import ask, counts, finish, read_until
+from harness.account import counts, finish
+from harness.home import ask, read_until
 from harness.testcase import TestCase
 
 PICTURES = "batch", "replicate", "rows.csv", "--out", "out", "--real-money", "--yes", "--model", "a/b"

@@ -11,7 +11,8 @@ import subprocess
 import unittest
 
 from harness import home, processes
-from harness.home import ask, counts, finish, read_until
+from harness.account import counts, finish
+from harness.home import ask, read_until
 from harness.testcase import TestCase
 from mocks.billing_vendor import BillingHandler
 from mocks.server import Handler, Server

@@ -2,7 +2,8 @@
 
 import unittest
 
-from harness.home import ASK, ask, counts, finish, read_until
+from harness.account import counts, finish
+from harness.home import ASK, ask, read_until
 from harness.two_projects import BACKGROUND, Projects
 
 UPLOAD = """api() { curl -sSf -H "Authorization: Bearer $OPENAI_API_KEY" "$@"; }

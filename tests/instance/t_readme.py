@@ -12,6 +12,7 @@ import unittest
 import urllib.request
 
 from harness import home, processes
+from harness.account import counts, finish
 from harness.testcase import TestCase
 
 README = (home.SOURCES / "README.md").read_text()
@@ -40,7 +41,7 @@ class Commands(TestCase):
         self.addCleanup(os.close, terminal)
         self.terminal = processes.give(pathlib.Path(os.ttyname(terminal)))
         self.shell = self.user.start("bash", "-e")
-        self.addCleanup(home.finish, self.shell, None)
+        self.addCleanup(finish, self.shell, None)
 
     def enter(self, commands):
         """Their output. The shell ends at the first command that fails, and so does the test."""
@@ -69,7 +70,7 @@ class Commands(TestCase):
         self.assertEqual(re.findall(r"(?m)^(.*?) +#", quickstart), ["./quickstart", "./quickstart check"])
 
         sandbox = self.user.start("sh", "-c", f"exec {start}")
-        self.addCleanup(home.finish, sandbox)
+        self.addCleanup(finish, sandbox)
         self.addCleanup(sandbox.terminate)
         home.read_until(sandbox, "Ctrl-C")
         self.enter(exports)
@@ -86,8 +87,8 @@ class Commands(TestCase):
             self.assertRegex(self.enter(call), r'"content": ?"Answer')
             self.await_tasks(3)
 
-        for counts in (0, 3), (3, 0):
-            self.assertEqual(home.counts(self.enter(run)), counts)
+        for expected in (0, 3), (3, 0):
+            self.assertEqual(counts(self.enter(run)), expected)
             self.await_tasks(6)
 
         for _ in range(2):

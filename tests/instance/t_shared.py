@@ -7,7 +7,8 @@ import signal
 import unittest
 
 from harness import home, processes
-from harness.home import KEY, ask, counts, finish
+from harness.account import counts, finish
+from harness.home import KEY, ask
 from harness.testcase import TestCase
 
 OTHER_KEY = "made-up-openai-key-0002"

@@ -6,7 +6,7 @@ import re
 import unittest
 
 from harness import home, processes
-from harness.home import counts, finish
+from harness.account import counts, finish
 from harness.testcase import TestCase
 
 AT = "https://shop.example"

@@ -8,7 +8,8 @@ import shutil
 import unittest
 
 from harness import home
-from harness.home import ask, finish
+from harness.account import finish
+from harness.home import ask
 from harness.two_projects import Projects
 
 # The vendor bills $0.00075 for each row.

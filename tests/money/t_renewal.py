@@ -11,6 +11,7 @@ import subprocess
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both
 from harness.testcase import TestCase
 from mocks.server import Handler, Scripted, Server
 
@@ -35,7 +36,7 @@ class SourceHandler(Handler):
 
 
 def payonce(*words, status=0, **variables):
-    return "".join(run_rig.finish(site.payonce(*words, **{"keys": ["OPENAI_API_KEY"]} | variables), status))
+    return "".join(finish_both(site.payonce(*words, **{"keys": ["OPENAI_API_KEY"]} | variables), status))
 
 
 def commands(said):
@@ -43,7 +44,7 @@ def commands(said):
 
 
 def paste(command, status=0):
-    return "".join(run_rig.finish(site.start("sh", "-c", command, keys=["OPENAI_API_KEY"]), status))
+    return "".join(finish_both(site.start("sh", "-c", command, keys=["OPENAI_API_KEY"]), status))
 
 
 def publish(prices, **more):
@@ -107,7 +108,7 @@ class Import(Case):
             words = [f"{name}={value}" for name, value in site.environment.items()]
             self.assertIn(
                 "Lower these prices?",
-                run_rig.finish(
+                finish_both(
                     processes.start(
                         "env",
                         "-i",
@@ -228,7 +229,7 @@ class Set(Case):
 
     def test_simultaneous_commands_lose_nothing(self):
         for process in [site.payonce("prices", "set", f"gpt-7{n}", "--input=1", "--output=1") for n in range(4)]:
-            run_rig.finish(process)
+            finish(process)
         self.assertEqual(LIST.read_text().count("model "), 4)
 
     def test_an_edited_list(self):
@@ -264,7 +265,7 @@ class Instance(Case):
         LIST.unlink(missing_ok=True)
         other = site.payonce("run", "other", "--real-money", "--", "sh", "-c", "echo; cat", keys=["OPENAI_API_KEY"])
         assert other.stdout.readline(), other.stderr.read()
-        cls.addClassCleanup(run_rig.finish, other)
+        cls.addClassCleanup(finish, other)
 
     def test_a_dearer_model_stays_under_the_limit(self):
         publish({"gpt-4o": (0, 400)})
@@ -390,7 +391,7 @@ class Instance(Case):
 
 
 if __name__ == "__main__":
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         LIST = site.top / "payonce/imported-prices.txt"
         subprocess.run(
             f"openssl req -x509 -newkey ed25519 -nodes -subj /CN=source -addext subjectAltName={HOSTS} "

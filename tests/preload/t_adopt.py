@@ -10,8 +10,8 @@ import threading
 import unittest
 
 from harness import preload_rig, processes, testcase
+from harness.account import finish, finish_both, last_counts
 from harness.preload_rig import ALL, PYTHON, TWO, PreloadRig, chat, draw, script
-from harness.run_rig import counts, finish
 from mocks.real_name_vendors import KEYS, ROUTES
 
 FAL, NONE = KEYS["FAL_KEY"], dict.fromkeys([*KEYS, "GOOGLE_GENERATIVE_AI_API_KEY"])
@@ -81,10 +81,10 @@ def secrets():
 
 class Adoption(testcase.TestCase):
     def start(self, text, name=None, **options):
-        return rig.run(name or self.id(), "sh", "-c", text, **NONE | options)
+        return rig.start_run(name or self.id(), "sh", "-c", text, **NONE | options)
 
     def shell(self, text, status=0, **options):
-        out, self.err = finish(self.start(text, **options), status)
+        out, self.err = finish_both(self.start(text, **options), status)
         return out
 
     def adopter(self, key, tag):
@@ -136,7 +136,7 @@ class Adoption(testcase.TestCase):
         self.assertNotIn("adopted", self.err)
 
     def test_simultaneous_first_calls(self):
-        out, err = finish(rig.run("together", PYTHON, "-c", TOGETHER, FAL, **NONE))
+        out, err = finish_both(rig.start_run("together", PYTHON, "-c", TOGETHER, FAL, **NONE))
         self.assertEqual(out, "[200, 200, 200, 200]\n" * 3)
         self.assertEqual((err.count("adopted"), keys_at("together")), (1, [FAL] * 12))
         self.assertNotIn("directly", err)
@@ -148,7 +148,7 @@ class Adoption(testcase.TestCase):
         ):
             slow, new = f"tag-pool-slow-{library}", f"tag-pool-new-{library}"
             vendors.on_charge = lambda tag, slow=slow: vendors.gate.clear() if tag == slow else None
-            process = rig.run(
+            process = rig.start_run(
                 "pooled",
                 PYTHON,
                 "-c",
@@ -165,8 +165,8 @@ class Adoption(testcase.TestCase):
                 lambda new=new, process=process: vendors.charges[new] or process.poll() is not None, "the new call"
             )
             vendors.gate.set()
-            out, err = finish(process)
-            self.assertEqual((out, counts(err), len(vendors.charges[slow])), ("200\n" * 4, (0, 4), 1))
+            out, err = finish_both(process)
+            self.assertEqual((out, last_counts(err), len(vendors.charges[slow])), ("200\n" * 4, (0, 4), 1))
 
     def test_what_is_declined(self):
         jwt = "eyJhbGciOiJIUzI1NiJ9.%s.c2ln" % base64.urlsafe_b64encode(b'{"iss":"a","exp":1}').decode().rstrip("=")
@@ -223,7 +223,7 @@ class Adoption(testcase.TestCase):
         finish(other)
         for _ in range(2):
             self.assertEqual(
-                counts(finish(rig.start("sh", "-c", again, **NONE | {"FAL_KEY": "second-key"}))[1]), (1, 0)
+                last_counts(finish_both(rig.start("sh", "-c", again, **NONE | {"FAL_KEY": "second-key"}))[1]), (1, 0)
             )
 
     def test_an_open_job_is_polled_with_a_rotated_key(self):
@@ -235,8 +235,8 @@ class Adoption(testcase.TestCase):
         rig.kill_at_charge("tag-rotated", "rotated", "env", f"FAL_KEY={FAL}", *program, **NONE)
         processes.wait(lambda: not list(rig.dir.glob("payonce-run.*"))[1:], "the killed run to leave")
         for variables, words in ({}, ["env", "FAL_KEY=second-key"]), ({"FAL_KEY": FAL}, []):
-            out, err = finish(rig.run("rotated", *words, *program, **NONE | variables))
-            self.assertEqual((counts(err), len(vendors.charges["tag-rotated"])), ((1, 0), 1))
+            out, err = finish_both(rig.start_run("rotated", *words, *program, **NONE | variables))
+            self.assertEqual((last_counts(err), len(vendors.charges["tag-rotated"])), ((1, 0), 1))
             self.assertIn("tag-rotated", out)
             self.assertNotIn("warning", err)
         finish(holder)
@@ -276,11 +276,11 @@ class Adoption(testcase.TestCase):
         rig.sql("UPDATE payonce.generation_task SET last_error = 'poll: http 401' WHERE status = 'SUBMITTED'")
         self.assertRaises(subprocess.TimeoutExpired, container.wait, GRACE_S)
         rig.sql("UPDATE payonce.generation_task SET last_error = NULL WHERE status = 'SUBMITTED'")
-        self.assertIn("1 sent request has not been collected", finish(container)[1])
+        self.assertIn("1 sent request has not been collected", finish_both(container)[1])
         container = self.contain(text)
         self.assertTrue(any("waiting for 1 accepted job" in line for line in container.stderr))
         rendered.set()
-        self.assertNotIn("still open", finish(container)[1])
+        self.assertNotIn("still open", finish_both(container)[1])
         self.assertEqual((len(vendors.charges["tag-left-urllib"]), secrets()), (1, []))
 
     def test_addresses_that_the_user_has_chosen(self):
@@ -297,7 +297,7 @@ class Adoption(testcase.TestCase):
         for more, expected in (["--settings", "moved.conf"], (0, 6)), ([], (6, 0)):
             out = self.shell(text, more=["--state", "chosen", *more], OPENAI_BASE_URL="https://other.example/v1")
             self.assertEqual(
-                (statuses(out), counts(self.err), re.findall(r"key for (\w+);", self.err)),
+                (statuses(out), last_counts(self.err), re.findall(r"key for (\w+);", self.err)),
                 ([200] * 6, expected, ["azure_openai", "openai", "mistral"]),
             )
         self.assertEqual(keys_at("chosen")[1::3] + keys_at("chosen")[2::3], ["for-proxy"] * 2 + ["for-mistral"] * 2)
@@ -320,7 +320,7 @@ class Adoption(testcase.TestCase):
             f'node -e "$SPAWN_JS" {shlex.quote(json.dumps(python))}'
         )
         self.assertEqual(statuses(self.shell(text, SPAWN_PY=SPAWN_PY, SPAWN_JS=SPAWN_JS)), [200] * 10)
-        self.assertEqual((counts(self.err), self.err.count("warning")), ((0, 10), 0))
+        self.assertEqual((last_counts(self.err), self.err.count("warning")), ((0, 10), 0))
 
     def test_a_child_spends_only_with_a_key_that_it_was_given(self):
         def child(*requests, words=""):
@@ -342,7 +342,7 @@ class Adoption(testcase.TestCase):
         given = child(chat("given"), draw("given"), words='OPENAI_API_KEY="$OPENAI_API_KEY" FAL_KEY="$FAL_KEY"')
         for more, expected in ([], (0, 4)), (["--replay-only"], (4, 0)):
             self.assertEqual(statuses(self.shell(given, more=more, **exported)), [200] * 4)
-            self.assertEqual(counts(self.err), expected)
+            self.assertEqual(last_counts(self.err), expected)
 
     def test_a_call_fails_if_nobody_replies(self):
         out = self.shell(f"rm payonce-run.*/.ask; {script(TWO, draw('unasked', FAL))}", 75)

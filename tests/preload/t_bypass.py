@@ -7,8 +7,8 @@ import shutil
 import unittest
 
 from harness import preload_rig, testcase
+from harness.account import finish_both, last_counts
 from harness.preload_rig import ALL, PYTHON, PreloadRig, chat, draw, script
-from harness.run_rig import counts, finish
 from mocks.real_name_vendors import KEYS
 
 DOUBT = "the amounts may be incomplete\n"
@@ -25,12 +25,12 @@ def bun(*requests):
 
 class Bypass(testcase.TestCase):
     def shell(self, text, name=None, **variables):
-        return finish(rig.run(name or self.id(), "sh", "-c", text, **variables))
+        return finish_both(rig.start_run(name or self.id(), "sh", "-c", text, **variables))
 
     def test_an_ordinary_run_has_no_doubt(self):
         libraries = [name for name in ALL if name != "https"]  # That one refuses the base URL, which has no TLS.
         err = self.shell(script(libraries, own_chat("plain"), draw("plain")) + "; " + bun(own_chat("plainbun")))[1]
-        self.assertEqual(counts(err), (0, 2 * len(libraries) + 1))
+        self.assertEqual(last_counts(err), (0, 2 * len(libraries) + 1))
         self.assertNotRegex(err, "incomplete|past payonce|warning")
 
     def test_a_caller_that_has_lost_the_preload(self):
@@ -68,11 +68,11 @@ class Bypass(testcase.TestCase):
 
     def test_a_host_is_named_while_the_program_runs(self):
         keyed = ["https://other.example/v1/speak", {"X-Api-Key": "a-secret"}, {"text": "a"}]
-        run, early = rig.run(self.id(), "sh", "-c", "; cat; ".join([script(["urllib"], keyed)] * 2)), ""
+        run, early = rig.start_run(self.id(), "sh", "-c", "; cat; ".join([script(["urllib"], keyed)] * 2)), ""
         while "goes to other.example" not in early:
             early += run.stderr.readline() or self.fail(early)
         self.assertNotIn("--protect", early)
-        late = finish(run)[1]
+        late = finish_both(run)[1]
         self.assertNotIn("goes to", late)
         self.assertRegex(
             late, r"^payonce: POSTs .* \(2\)\. .* --protect other.example .* once more, with those that build"
@@ -85,8 +85,8 @@ class Bypass(testcase.TestCase):
         ]:
             with self.subTest(tag):
                 rig.kill_at_charge(tag, tag, *command)
-                out, err = finish(rig.run(tag, *command))
-                self.assertEqual((len(rig.vendor.charges[tag]), counts(err)), (1, (1, 0)), err)
+                out, err = finish_both(rig.start_run(tag, *command))
+                self.assertEqual((len(rig.vendor.charges[tag]), last_counts(err)), (1, (1, 0)), err)
                 self.assertIn(f"{tag} {rig.vendor.charges[tag][0]}", out)
 
     def test_bun_adopts_one_key_after_another(self):
@@ -101,12 +101,12 @@ class Bypass(testcase.TestCase):
         (rig.dir / "keys.sh").write_text(bun(own_chat("keys"), draw("keys", KEYS["FAL_KEY"]), speak))
         out, err = self.shell("sh keys.sh", more=[], FAL_KEY=None, ELEVENLABS_API_KEY=None)
         self.assertEqual(re.findall(r"adopted the program's key for (\w+)", err), ["fal", "elevenlabs"])
-        self.assertEqual(([json.loads(line)[1] for line in out.splitlines()], counts(err)), ([200] * 3, (0, 3)))
+        self.assertEqual(([json.loads(line)[1] for line in out.splitlines()], last_counts(err)), ([200] * 3, (0, 3)))
 
     def test_bun_runs_a_package_script(self):
         (rig.dir / "package.json").write_text(json.dumps({"scripts": {"draw": "bun sdks.mjs fal tag-bun-script"}}))
         for expected in (0, 1), (1, 0):
-            self.assertEqual(counts(finish(rig.run("script", "bun", "run", "draw"))[1]), expected)
+            self.assertEqual(last_counts(finish_both(rig.start_run("script", "bun", "run", "draw"))[1]), expected)
 
 
 if __name__ == "__main__":

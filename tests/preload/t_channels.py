@@ -8,8 +8,8 @@ import shutil
 import unittest
 
 from harness import preload_rig, testcase
+from harness.account import finish, finish_both, last_counts
 from harness.preload_rig import PYTHON, PreloadRig, script
-from harness.run_rig import counts, finish
 from mocks.real_name_vendors import KEYS
 
 GRPC_PYTHON = os.environ.get("PAYONCE_GRPC_PYTHON")
@@ -59,7 +59,7 @@ ORDER = "print(*set('abcdefghijklmnop'), flush=True)"
 
 class Channels(testcase.TestCase):
     def go(self, *command, **variables):
-        self.out, err = finish(rig.run(self.id(), *command, **variables))
+        self.out, err = finish_both(rig.start_run(self.id(), *command, **variables))
         return err
 
     def assert_names(self, err, *connections):
@@ -76,7 +76,7 @@ class Channels(testcase.TestCase):
         self.assert_names(err := self.go(GRPC_PYTHON, "ask.py"), f"{GOOGLE} (gRPC)")
         (command,) = (line for line in err.splitlines() if "--keep" in line)
         for _ in range(2):
-            self.assert_names(err := finish(rig.start("sh", "-c", command))[1], f"{GOOGLE} (gRPC)")
+            self.assert_names(err := finish_both(rig.start("sh", "-c", command))[1], f"{GOOGLE} (gRPC)")
             self.assertNotIn("stand-in", err)
 
     def test_websockets_in_python(self):
@@ -129,7 +129,7 @@ class Channels(testcase.TestCase):
         )
 
     def test_the_dns_interceptor_pays_once(self):
-        self.assertEqual([counts(self.go("node", "-e", RESOLVED)) for _ in range(2)], [(0, 1), (1, 0)])
+        self.assertEqual([last_counts(self.go("node", "-e", RESOLVED)) for _ in range(2)], [(0, 1), (1, 0)])
         self.assertEqual([seen.key for seen in rig.vendor.seen if b"tag-resolved" in seen.body], [KEYS["FAL_KEY"]])
 
     def test_a_host_that_only_issues_tokens_is_not_offered(self):
@@ -167,7 +167,7 @@ class Channels(testcase.TestCase):
         self.go("printenv", "PYTHONHASHSEED", PYTHONHASHSEED="random")
         self.assertEqual(self.out, "random\n")
         # Recorded prompts depend on this value.
-        self.assertEqual(finish(rig.run("a", "printenv", "PYTHONHASHSEED"))[0], "3826002221\n")
+        self.assertEqual(finish(rig.start_run("a", "printenv", "PYTHONHASHSEED")), "3826002221\n")
 
 
 if __name__ == "__main__":

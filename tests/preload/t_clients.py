@@ -10,8 +10,8 @@ import os
 import unittest
 
 from harness import bill, preload_rig, processes, testcase
+from harness.account import finish, finish_both
 from harness.preload_rig import LIMIT, NODE_LIBRARIES, PYTHON, PYTHON_LIBRARIES, PreloadRig
-from harness.run_rig import finish
 
 SPEECH = json.dumps(
     [
@@ -94,7 +94,7 @@ class Clients(testcase.TestCase):
             self.rerun(name, command, tags)
 
     def rerun(self, name, command, tags):
-        out, err = finish(rig.run(name, *command))
+        out, err = finish_both(rig.start_run(name, *command))
         self.assertEqual(
             [len(rig.vendor.charges[tag]) for tag in tags], [1] * len(tags), f"{name} is not protected\n{err}"
         )
@@ -103,7 +103,7 @@ class Clients(testcase.TestCase):
         )
         self.assertNotIn("payonce: warning", err)
         charges = [rig.vendor.bill[made] for tag in tags for made in rig.vendor.charges[tag]]
-        report = finish(rig.start(rig.dir / "our bin/payonce", "cost", "--job", name))[0]
+        report = finish(rig.start(rig.dir / "our bin/payonce", "cost", "--job", name))
         self.assertEqual(
             bill.disagreements(
                 bill.Books(

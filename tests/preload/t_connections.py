@@ -4,8 +4,8 @@ import shutil
 import unittest
 
 from harness import preload_rig, processes, testcase
+from harness.account import finish_both, last_counts
 from harness.preload_rig import TEST_DIR, PreloadRig
-from harness.run_rig import counts, finish
 from mocks.server import Scripted
 
 
@@ -16,7 +16,7 @@ class Connections(testcase.TestCase):
             with self.subTest(name):
                 rig.vendor.gate.clear()
                 self.addCleanup(rig.vendor.gate.set)
-                run = rig.run(name, "node", "connections.mjs", name)
+                run = rig.start_run(name, "node", "connections.mjs", name)
                 processes.wait(
                     lambda name=name: sum(tag.startswith(f"tag-{name}") for tag in list(rig.vendor.charges)) >= 2
                 )
@@ -27,17 +27,19 @@ class Connections(testcase.TestCase):
                     "2",
                 )
                 rig.vendor.gate.set()
-                self.assertEqual(counts(finish(run)[1]), (0, 8))
+                self.assertEqual(last_counts(finish_both(run)[1]), (0, 8))
 
     def test_the_handshake_ends(self):
-        self.assertEqual(counts(finish(rig.run("handshake", "node", "connections.mjs", "handshake"))[1]), (0, 1))
+        self.assertEqual(
+            last_counts(finish_both(rig.start_run("handshake", "node", "connections.mjs", "handshake"))[1]), (0, 1)
+        )
 
     def test_the_gateway_is_reached_past_a_proxy(self):
         proxy = Scripted(lambda _: (502, {}, "no route to your loopback"))
         for name in "dispatcher", "tunnel", "forward":
             with self.subTest(name):
-                run = rig.run(name, "node", "connections.mjs", name, OFFICE_PROXY=proxy.url)
-                self.assertEqual((counts(finish(run)[1]), proxy.seen), ((0, 1), []))
+                run = rig.start_run(name, "node", "connections.mjs", name, OFFICE_PROXY=proxy.url)
+                self.assertEqual((last_counts(finish_both(run)[1]), proxy.seen), ((0, 1), []))
 
 
 if __name__ == "__main__":

@@ -9,9 +9,8 @@ from collections.abc import Callable
 from typing import Any
 
 from harness import preload_rig, processes, testcase
-from harness.account import copy_programs
+from harness.account import copy_programs, finish, finish_both, last_counts
 from harness.preload_rig import PYTHON, PreloadRig
-from harness.run_rig import counts, finish
 from mocks.real_name_vendors import R2, ROUTES, Api
 
 # With these, a client prints a line to its standard error for each response.
@@ -67,7 +66,7 @@ class Case(testcase.TestCase):
     def batch(self, name: str, *words: str, status: int = 0) -> str:
         (rig.dir / f"{name}.csv").write_text(f"prompt\ntag-{name}-1\ntag-{name}-2\n")
         words = (words[0], f"{name}.csv", *words[1:], "--out", name, "--yes", "--real-money")
-        return "".join(finish(rig.start(rig.dir / "our bin/payonce", "batch", *words), status))
+        return "".join(finish_both(rig.start(rig.dir / "our bin/payonce", "batch", *words), status))
 
 
 class Waiting(Case):
@@ -77,7 +76,7 @@ class Waiting(Case):
         gates.update({first: threading.Event(), second: threading.Event()})
         command = shlex.join(client)
         script = f"{command} {first} 2>first.log || kill $$ & read _; {command} {second} 2>{log.name} && wait $!"
-        process = rig.run(name, "sh", "-c", script, more=["--concurrency=1"])
+        process = rig.start_run(name, "sh", "-c", script, more=["--concurrency=1"])
 
         def wait(condition: Callable[[], Any]) -> None:
             processes.wait(lambda: condition() or process.poll() is not None)
@@ -125,7 +124,7 @@ class SignedLinks(Case):
         self.assertEqual(len(list((rig.dir / "r2").glob("**/*.png"))), 2)
         outputs = []
         for _ in range(2):
-            outputs.append(finish(rig.run("r2", "node", "sdks.mjs", "replicate", "tag-r2-run"))[0])
+            outputs.append(finish(rig.start_run("r2", "node", "sdks.mjs", "replicate", "tag-r2-run")))
             processes.wait(lambda: not rig.keepers(), "the instance to stop")
             vendors.forget()
         self.assertEqual((outputs[1], charges("tag-r2")), (outputs[0], 3))
@@ -142,7 +141,7 @@ class SignedLinks(Case):
     def test_a_run_still_gets_the_file(self) -> None:
         self.deliver_from("other.example")
         for more in [], [], ["--replay-only"]:
-            out, err = rig.run("foreign", "node", "sdks.mjs", "replicate", "tag-foreign", more=more).communicate()
+            out, err = rig.start_run("foreign", "node", "sdks.mjs", "replicate", "tag-foreign", more=more).communicate()
             self.assertIn("tag-foreign gen", out, err)
             processes.wait(lambda: not rig.keepers(), "the instance to stop")
         self.assertEqual(charges("tag-foreign"), 1)
@@ -161,7 +160,7 @@ class Kling(Case):
     def go(self, name: str, clips: int, *more: str, programs: str = "our bin", status: int = 0) -> tuple[str, str]:
         script = " && ".join(f"node sdks.mjs kling tag-{name}-{n}" for n in range(clips))
         words = "run", name, "--real-money", "--state", name, *more, "--", "sh", "-c", script
-        said = finish(
+        said = finish_both(
             rig.start(rig.dir / programs / "payonce", *words, KLING_API_KEY="made-up", PAYONCE_PG_BIN=None), status
         )
         processes.wait(lambda: not rig.keepers(), "the instance to stop")
@@ -181,7 +180,7 @@ class Kling(Case):
             if is_forgotten:
                 vendors.forgotten |= set(vendors.bill)
             again, err = self.go("recorded", 1, *more)
-            self.assertEqual((again, counts(err), charges("tag-recorded")), (out, (1, 0), 1))
+            self.assertEqual((again, last_counts(err), charges("tag-recorded")), (out, (1, 0), 1))
 
     def test_the_task_api_stays_unlisted_as_in_0_12(self) -> None:
         build = testcase.build_release("5c32834f")
@@ -193,9 +192,9 @@ class Kling(Case):
         said = []
         for programs in "0.12", "our bin":
             payonce = rig.dir / programs / "payonce"
-            said.append(finish(rig.start(payonce, *words, KLING_API_KEY="made-up", PAYONCE_PG_BIN=None)))
+            said.append(finish_both(rig.start(payonce, *words, KLING_API_KEY="made-up", PAYONCE_PG_BIN=None)))
             processes.wait(lambda: not rig.keepers(), "the instance to stop")
-        self.assertEqual((said[1][0], counts(said[1][1]), charges("tag-tasks")), (said[0][0], (1, 0), 1))
+        self.assertEqual((said[1][0], last_counts(said[1][1]), charges("tag-tasks")), (said[0][0], (1, 0), 1))
 
 
 if __name__ == "__main__":

@@ -7,8 +7,8 @@ import unittest
 from typing import Any
 
 from harness import preload_rig, processes, testcase
+from harness.account import finish, finish_both, last_counts
 from harness.preload_rig import PYTHON, TWO, PreloadRig, chat, script
-from harness.run_rig import counts, finish
 from mocks.real_name_vendors import KEYS, ROUTES
 from mocks.server import Request, Scripted
 
@@ -70,7 +70,7 @@ def vectorize(request: Any) -> Any:
 
 class Case(testcase.TestCase):
     def paste(self, command: str, statuses: list[int], status: int = 0, **variables: object) -> None:
-        self.out, self.err = finish(rig.start("sh", "-c", command, **variables), status)
+        self.out, self.err = finish_both(rig.start("sh", "-c", command, **variables), status)
         self.assertEqual([json.loads(line)[1] for line in self.out.splitlines()], statuses, self.out + self.err)
 
     def go(self, text: str, statuses: list[int], *more: object, status: int = 0, **variables: object) -> None:
@@ -223,7 +223,7 @@ class Alone(Case):
         command = self.advice("env -u OPENAI_API_KEY ")
         for expected in (0, 1), (1, 0):
             self.paste(command, [])
-            self.assertEqual((counts(self.err), billed("own-key")), (expected, 1))
+            self.assertEqual((last_counts(self.err), billed("own-key")), (expected, 1))
 
     def test_a_local_model(self) -> None:
         server = LocalModel(None)

@@ -6,8 +6,8 @@ import shutil
 import unittest
 
 from harness import preload_rig, processes, testcase
+from harness.account import finish_both, last_counts
 from harness.preload_rig import ALL, PYTHON, TWO, PreloadRig, chat, script
-from harness.run_rig import counts, finish
 from mocks.real_name_vendors import KEYS, ROUTES
 
 VARIABLES = dict.fromkeys([*KEYS, "GOOGLE_GENERATIVE_AI_API_KEY"]) | {"WORD": "secret"}
@@ -150,7 +150,7 @@ def charges(tag):
 
 class Protect(testcase.TestCase):
     def go(self, *command, more, status=0):
-        out, self.err = finish(rig.run(self.id(), *command, more=more, **VARIABLES), status)
+        out, self.err = finish_both(rig.start_run(self.id(), *command, more=more, **VARIABLES), status)
         return out
 
     def assert_no_credential_is_left(self):
@@ -166,8 +166,8 @@ class Protect(testcase.TestCase):
         more += "--price", "/cognitiveservices=0.01"
         rig.kill_at_charge("tag-speech-2-A", self.id(), *command, more=more, **VARIABLES)
         first = self.go(*command, more=more)
-        self.assertEqual((re.findall(r"(?m)^\d+", first), counts(self.err)), (["200"] * 4, (3, 1)))
-        self.assertEqual((self.go(*command, more=more), counts(self.err)), (first, (4, 0)))
+        self.assertEqual((re.findall(r"(?m)^\d+", first), last_counts(self.err)), (["200"] * 4, (3, 1)))
+        self.assertEqual((self.go(*command, more=more), last_counts(self.err)), (first, (4, 0)))
         vendors.seen.clear()
         self.assertEqual(self.go(*command, more=[*more, "--replay-only"]), first)
         self.assertEqual((vendors.seen, charges("tag-speech")), ([], [1] * 4))
@@ -180,10 +180,11 @@ class Protect(testcase.TestCase):
     def check_sessions(self, shapes, tag, recorded):
         first = self.sessions(shapes, f"{tag}-old")
         self.assertEqual(
-            (re.findall(r"(?m)^\d+", first), counts(self.err)), (["200"] * len(shapes), (0, len(shapes) + recorded))
+            (re.findall(r"(?m)^\d+", first), last_counts(self.err)),
+            (["200"] * len(shapes), (0, len(shapes) + recorded)),
         )
         self.assertEqual(re.findall(r"(?m)^\d+", self.sessions(shapes, f"{tag}-new")), ["200"] * len(shapes))
-        self.assertEqual((self.sessions(shapes, f"{tag}-old"), counts(self.err)), (first, (len(shapes), recorded)))
+        self.assertEqual((self.sessions(shapes, f"{tag}-old"), last_counts(self.err)), (first, (len(shapes), recorded)))
         issued = len(tokens)
         self.assertEqual((self.sessions(shapes, f"{tag}-old", ["--replay-only"]), len(tokens)), (first, issued))
         self.assertEqual(charges(tag), [1] * 2 * len(shapes))
@@ -207,7 +208,8 @@ class Protect(testcase.TestCase):
         )
         first = self.go("sh", "-c", text, more=QUEUE)
         self.assertEqual(
-            (self.go("sh", "-c", text, more=QUEUE), counts(self.err), charges("tag-beside")), (first, (3, 0), [1] * 3)
+            (self.go("sh", "-c", text, more=QUEUE), last_counts(self.err), charges("tag-beside")),
+            (first, (3, 0), [1] * 3),
         )
 
     def test_a_child_without_a_credential(self):
@@ -225,7 +227,9 @@ class Protect(testcase.TestCase):
         self.assertEqual(first, f"200 {vendors.charges['tag-bun'][0]} 200\n")
         self.assertIn("/jobs has no known price", self.err)
         self.assertNotIn("protected_", self.err)
-        self.assertEqual((self.go(*command, more=more), counts(self.err), charges("tag-bun")), (first, (1, 0), [1]))
+        self.assertEqual(
+            (self.go(*command, more=more), last_counts(self.err), charges("tag-bun")), (first, (1, 0), [1])
+        )
         self.assert_no_credential_is_left()
 
     def test_a_refused_token_does_not_stop_later_calls(self):
@@ -289,7 +293,8 @@ class Protect(testcase.TestCase):
         self.assertEqual([reply[1:] for reply in first], sent)
         sent, second = echo("b", "%E7%8C%AB%20cat", "dog")
         self.assertEqual(
-            (second[::2], [reply[1:] for reply in second[1::2]], counts(self.err)), (first[1::2], sent[1::2], (2, 2))
+            (second[::2], [reply[1:] for reply in second[1::2]], last_counts(self.err)),
+            (first[1::2], sent[1::2], (2, 2)),
         )
 
     def test_the_advice_protects_the_host(self):
@@ -304,7 +309,7 @@ class Protect(testcase.TestCase):
         added = re.search(r"add (--protect queue.example);", self.err)[1].split()
         for expected in (1, 1), (2, 0):
             self.go("sh", "-c", text, more=["--protect", "other.example", *added])
-            self.assertEqual((counts(self.err), charges("tag-advice")), (expected, [1, 2]))
+            self.assertEqual((last_counts(self.err), charges("tag-advice")), (expected, [1, 2]))
             self.assertNotIn("add --protect", self.err)
 
     def test_bad_input(self):
@@ -321,7 +326,7 @@ class Protect(testcase.TestCase):
         self.go("true", more=[*QUEUE, "--no-preload"], status=2)
         self.assertIn("needs the preload", self.err)
         self.assertIn(
-            "--real-money", finish(rig.start(rig.dir / "our bin/payonce", "run", "a", *QUEUE, "--", "true"), 2)[1]
+            "--real-money", finish_both(rig.start(rig.dir / "our bin/payonce", "run", "a", *QUEUE, "--", "true"), 2)[1]
         )
 
 
@@ -337,12 +342,12 @@ class Regions(testcase.TestCase):
         )
         vendors.seen.clear()
         for expected in (0, 3), (3, 0):
-            out, err = finish(
-                rig.run(
+            out, err = finish_both(
+                rig.start_run(
                     "regions", "sh", "-c", text, more=["--lookups"], **VARIABLES | {"DASHSCOPE_API_KEY": "regional"}
                 )
             )
-            self.assertEqual((statuses(out), counts(err)), ([200] * 3, expected))
+            self.assertEqual((statuses(out), last_counts(err)), ([200] * 3, expected))
             processes.wait(lambda: not rig.keepers(), "the instance to collect the clips")
         self.assertEqual(
             {(seen.method, seen.host, seen.key) for seen in vendors.seen},
@@ -368,10 +373,10 @@ class Regions(testcase.TestCase):
         unfinished.add("tag-later")
         for more, expected in (["--stop"], (0, 1)), ([], (1, 0)):
             vendors.seen.clear()
-            _, err = finish(
-                rig.run("later", "sh", "-c", text, more=more, **VARIABLES | {"DASHSCOPE_API_KEY": "regional"})
+            _, err = finish_both(
+                rig.start_run("later", "sh", "-c", text, more=more, **VARIABLES | {"DASHSCOPE_API_KEY": "regional"})
             )
-            self.assertEqual(counts(err), expected)
+            self.assertEqual(last_counts(err), expected)
             processes.wait(
                 lambda: not rig.keepers() or any("-intl" in seen.host for seen in vendors.seen), "the instance to stop"
             )

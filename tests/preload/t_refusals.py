@@ -7,9 +7,8 @@ import shutil
 import unittest
 
 from harness import preload_rig, processes, testcase
-from harness.account import copy_programs
+from harness.account import copy_programs, finish_both, last_counts
 from harness.preload_rig import ALL, TWO, PreloadRig, chat, draw, script
-from harness.run_rig import counts, finish
 from mocks.real_name_vendors import KEYS, ROUTES
 
 LIMIT = "--max-spend", 5
@@ -45,7 +44,7 @@ def keys_at(tag):
 
 class Case(testcase.TestCase):
     def check(self, process, statuses, status):
-        self.out, self.err = finish(process, status)
+        self.out, self.err = finish_both(process, status)
         if statuses is not None:
             self.assertEqual([json.loads(line)[1] for line in self.out.splitlines()], statuses, self.out + self.err)
 
@@ -149,7 +148,7 @@ class Shared(Case):
         self.go(text, [200] * 2, *LIMIT)
         for name in "FAL_KEY", "fal":
             self.go(f'test "$FAL_KEY" = {KEYS["FAL_KEY"]} && {text}', [200] * 2, "--keep", name)
-            self.assertEqual(counts(self.err), (2, 0))
+            self.assertEqual(last_counts(self.err), (2, 0))
         self.go(script(TWO, draw("kept-dear")), [402] * 2, "--keep", "fal", "--max-spend", 0.001, status=75)
         self.assertEqual(keys_at("kept"), [KEYS["FAL_KEY"]] * 2)
 
@@ -210,7 +209,7 @@ class Shared(Case):
         self.go("true", [], "--protect", "queue.example")
         for more, expected in ([], (0, 2)), ([], (2, 0)), (["--replay-only"], (2, 0)):
             self.go(text, [200] * 2, *more)
-            self.assertEqual(counts(self.err), expected)
+            self.assertEqual(last_counts(self.err), expected)
         self.go(text, [], "--no-preload", status=1)
         self.assertIn("--keep queue.example", self.err)
         self.assertEqual(len(keys_at("remembers")), 2)
@@ -253,7 +252,7 @@ class Alone(Case):
         more = *LIMIT, "--protect", "queue.example", "--price", "/say=1", "--stop"
         self.go(script(TWO, *old), [200] * 8, *own, *more, programs="released", PAYONCE_PG_BIN=None)
         self.go(script(TWO, *old, say("new", {"X-Api-Key": "k"})), [200] * 10, *own, "--stop")
-        self.assertEqual((counts(self.err), len(keys_at("old"))), ((8, 2), 8))
+        self.assertEqual((last_counts(self.err), len(keys_at("old"))), ((8, 2), 8))
 
 
 if __name__ == "__main__":

@@ -7,8 +7,8 @@ import shlex
 import unittest
 
 from harness import preload_rig, processes, testcase
+from harness.account import finish, finish_both, last_counts
 from harness.preload_rig import ALL, PYTHON, TWO, PreloadRig, chat, draw, script
-from harness.run_rig import counts, finish
 from mocks.real_name_vendors import KEYS, Tunnel
 from mocks.server import Server
 
@@ -39,7 +39,7 @@ class Case(testcase.TestCase):
         self.assertEqual([r for r in seen if ours in f"{r.path}{r.headers}" or "x-payonce" in str(r.headers)], [])
 
     def shell(self, text, status=0, **options):
-        out, self.err = finish(rig.run(self.id(), "sh", "-c", text, **options), status)
+        out, self.err = finish_both(rig.start_run(self.id(), "sh", "-c", text, **options), status)
         self.assertNotIn("not as expected", self.err)
         return out
 
@@ -51,7 +51,7 @@ class Case(testcase.TestCase):
     def paste_twice(self, **variables):
         command = re.findall(r"(?m)^    (.* run .*)$", self.err)[-1]
         for expected in (0, 1), (1, 0):
-            self.assertEqual(counts(finish(rig.start("sh", "-c", command, **variables))[1]), expected)
+            self.assertEqual(last_counts(finish_both(rig.start("sh", "-c", command, **variables))[1]), expected)
 
     def send(self, libraries, *requests, status=200, **options):
         out = self.shell(script(libraries, *requests), 0 if status == 200 else 75, **options)
@@ -87,7 +87,7 @@ class Shared(Case):
         again = self.send(ALL, *requests, other, OFFICE_PROXY=proxy.url)
         self.assertEqual([row for row in again if row[2] != other[0]], first)
         self.assertEqual(proxy.seen, ["other.example:443"] * len(ALL))
-        self.assertEqual((counts(self.err), charges("each")), ((3 * len(ALL), 0), 3 * len(ALL)))
+        self.assertEqual((last_counts(self.err), charges("each")), ((3 * len(ALL), 0), 3 * len(ALL)))
         self.assertNotIn("is new", self.err)
 
     def test_the_watcher_precedes_the_program(self):
@@ -101,12 +101,12 @@ class Shared(Case):
     def test_a_stream_arrives_as_it_is_made(self):
         request = chat("stream", "api.mistral.ai/v1", "$MISTRAL_API_KEY", "mistral-small-latest")
         request[2]["stream"] = True
-        process = rig.run("stream", "sh", "-c", script(ALL, request))
+        process = rig.start_run("stream", "sh", "-c", script(ALL, request))
         for library in ALL:
             self.assertEqual(process.stdout.readline(), "event\n", library)
             vendors.printed.release()
             self.assertRegex(process.stdout.readline(), f"200.*tag-stream-{library} .*the rest.*DONE")
-        self.assertEqual(counts(finish(process)[1]), (0, len(ALL)))
+        self.assertEqual(last_counts(finish_both(process)[1]), (0, len(ALL)))
 
     def test_a_key_that_only_the_program_has(self):
         """The instance has one of these keys too, but for another run."""
@@ -137,7 +137,7 @@ class Shared(Case):
         sent = [seen for seen in vendors.seen if b"tag-exact" in seen.body]
         self.assertNotIn(b"model", sent[0].body)
         self.assertEqual(sent[3].headers["Authorization"], "Bearer " + KEYS["GEMINI_API_KEY"])
-        self.assertEqual(counts(self.err), (0, 5))
+        self.assertEqual(last_counts(self.err), (0, 5))
 
     def test_random_paths_and_queries_arrive_unchanged(self):
         draws = random.Random(1)
@@ -193,7 +193,7 @@ subprocess.run(os.environ["CHILD"], shell=True, env=dict(os.environ, PYTHONPATH=
         )
         self.expect(out, [200] * 6)
         self.assertIn("own []\nown too\n", self.err)
-        self.assertEqual(counts(self.err), (0, 6))
+        self.assertEqual(last_counts(self.err), (0, 6))
 
     def test_the_map_has_no_vendors_key(self):
         self.assertNotIn("made-up", self.shell('echo "${PAYONCE_PRELOAD?}"'))
@@ -207,8 +207,8 @@ subprocess.run(os.environ["CHILD"], shell=True, env=dict(os.environ, PYTHONPATH=
                 headers: { authorization: process.env.FAL_KEY } }).then((r) => console.log(r.statusCode))'"""),
             "299\n",
         )
-        out, err = finish(
-            rig.run(
+        out, err = finish_both(
+            rig.start_run(
                 "nock",
                 "node",
                 "-e",
@@ -219,13 +219,13 @@ subprocess.run(os.environ["CHILD"], shell=True, env=dict(os.environ, PYTHONPATH=
             ask().then(nock.restore).then(ask);""",
             )
         )
-        self.assertEqual((out, counts(err)), ("299\n200\n", (0, 1)))
+        self.assertEqual((out, last_counts(err)), ("299\n200\n", (0, 1)))
         self.assertIn("a mocking library", err)
 
     def test_an_unexpected_library(self):
         (processes.directory(rig.dir / "odd") / "httpcore.py").write_text("print('goes on')\n")
-        out, err = finish(
-            rig.run(
+        out, err = finish_both(
+            rig.start_run(
                 "odd",
                 "sh",
                 "-c",
@@ -249,7 +249,7 @@ subprocess.run(os.environ["CHILD"], shell=True, env=dict(os.environ, PYTHONPATH=
         vendors.seen.clear()
         for expected in (0, 1), (1, 0):
             self.shell(curl % "$OPENAI_BASE_URL")
-            self.assertEqual(counts(self.err), expected)
+            self.assertEqual(last_counts(self.err), expected)
 
     def test_a_call_through_a_base_url_is_the_same_call(self):
         url, _, body = draw("edited")
@@ -260,7 +260,7 @@ subprocess.run(os.environ["CHILD"], shell=True, env=dict(os.environ, PYTHONPATH=
             more=["--no-preload"],
         )
         self.send(["fetch"], draw("edited"), chat("edited"))
-        self.assertEqual(counts(self.err), (2, 0))
+        self.assertEqual(last_counts(self.err), (2, 0))
 
     def test_a_result_outlives_its_url(self):
         def animate(*tags):
@@ -318,7 +318,7 @@ subprocess.run(os.environ["CHILD"], shell=True, env=dict(os.environ, PYTHONPATH=
         others = inlined[:-8] + "BBBBBBBB", "data:,", "data:text/plain,\u00e9 %"
         for expected in (2, 4), (6, 0):
             got = predict(("moving", inlined), ("twice", inlined), ("later", inlined), *(("moving", o) for o in others))
-            self.assertEqual((got[0]["id"], got[1]["id"], counts(self.err)), (moving["id"], twice["id"], expected))
+            self.assertEqual((got[0]["id"], got[1]["id"], last_counts(self.err)), (moving["id"], twice["id"], expected))
 
     def test_a_purge_takes_the_files_of_a_run_with_it(self):
         def purge(*words):
@@ -414,7 +414,7 @@ class Alone(Case):
     def test_nothing_goes_directly_after_a_kill(self):
         rig.hold()
         requests = draw("orphan"), chat("orphan")
-        process = rig.run(
+        process = rig.start_run(
             "orphan",
             "sh",
             "-c",

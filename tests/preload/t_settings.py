@@ -10,8 +10,8 @@ import shutil
 import unittest
 
 from harness import preload_rig, processes, testcase
+from harness.account import finish_both, last_counts
 from harness.preload_rig import PYTHON, TEST_DIR, PreloadRig
-from harness.run_rig import counts, finish
 from mocks.real_name_vendors import KEYS
 
 NONE = dict.fromkeys([*KEYS, "GOOGLE_GENERATIVE_AI_API_KEY"])
@@ -53,8 +53,8 @@ class Settings(testcase.TestCase):
         processes.wait(lambda: not rig.keepers(), "the result to be collected")
         rig.vendor.forget()
         for more in ["--max-spend", 5], ["--replay-only"]:
-            out, err = finish(rig.run(way, *WAYS[way], tag, more=more, **NONE))
-            self.assertEqual((counts(err), len(rig.vendor.charges[tag])), ((1, 0), 1), err)
+            out, err = finish_both(rig.start_run(way, *WAYS[way], tag, more=more, **NONE))
+            self.assertEqual((last_counts(err), len(rig.vendor.charges[tag])), ((1, 0), 1), err)
             self.assertIn(f"{tag} {rig.vendor.charges[tag][0]}", out)
             self.assertNotRegex(err, "warning|made-up")
 

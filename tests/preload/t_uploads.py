@@ -5,9 +5,8 @@ import shutil
 import unittest
 
 from harness import preload_rig, processes, testcase
-from harness.account import copy_programs
+from harness.account import copy_programs, finish, finish_both, last_counts
 from harness.preload_rig import PYTHON, PreloadRig
-from harness.run_rig import counts, finish
 from mocks import ticket_vendors
 from mocks.real_name_vendors import KEYS, ROUTES
 from mocks.server import Scripted
@@ -37,7 +36,7 @@ class Case(testcase.TestCase):
         ticket_vendors.photos.clear()
         bills, requests = len(vendors.bill), len(vendors.seen)
         words = rig.dir / programs / "payonce", "run", self.name, "--real-money", *more, "--", *command
-        out, self.err = finish(rig.start(*words, **variables), status)
+        out, self.err = finish_both(rig.start(*words, **variables), status)
         self.assertEqual(len(vendors.bill) - bills, billed, self.err)
         self.assertEqual(WARNING in self.err, warns, self.err)
         if "--replay-only" in more:
@@ -68,7 +67,7 @@ class Compared(Case):
 
     def test_runways_sdk(self):
         first = self.clips("ann bob", "--max-spend=5", billed=2)
-        self.assertEqual((subjects(first), counts(self.err)), (["ann", "bob"], (0, 2)))
+        self.assertEqual((subjects(first), last_counts(self.err)), (["ann", "bob"], (0, 2)))
         self.assertEqual(subjects(self.clips("ann eve", billed=1)), ["ann", "eve"])
         self.assertEqual(self.clips("ann bob", "--price=/v1/uploads=1", billed=0), first)
         self.assertRegex(self.err.splitlines()[-1], r"2 replayed.*0 bought")
@@ -117,7 +116,7 @@ class Compared(Case):
         self.route(r"POST \S+/edits", lambda _: {"result": "none"})
         for _ in range(2):
             self.edits("ann", "runway", billed=0, warns=True)
-            self.assertEqual(counts(self.err), (0, 1))
+            self.assertEqual(last_counts(self.err), (0, 1))
         # A relay would have removed this.
         self.assertIn("Authorization", local.seen[0].headers)
 
@@ -179,7 +178,7 @@ class OwnInstance(Case):
         edits = self.edits("ann", ways, "--price=/edits=0.5", billed=4, **released)
         for option in "--replay-only", "--price=/v1/uploads=0", "--replay-only":
             self.assertEqual(self.clips("ann bob", option, billed=0, warns=True), clips)
-            self.assertEqual(counts(self.err), (4, 0))
+            self.assertEqual(last_counts(self.err), (4, 0))
             self.assertEqual(self.edits("ann", ways, option, billed=0, warns=True), edits)
         # A file that is new to the run is compared.
         for photo in "eve", "joe":

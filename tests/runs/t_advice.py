@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from harness import processes, run_rig
+from harness.account import NO_CALL, finish, finish_both
 from harness.testcase import TestCase, need
 from mocks.server import Request, Scripted
 
@@ -86,13 +87,13 @@ class Case(TestCase):
         return site.payonce("run", self.id(), "--real-money", *more, "--", python, "program.py", keys=KEYS)
 
     def go(self, program: str, *more: object, status: int = 0, python: str = "python3") -> str:
-        return run_rig.finish(self.start(program, *more, python=python), status)[1]
+        return finish_both(self.start(program, *more, python=python), status)[1]
 
     def paste(self, command: str, sent: int) -> None:
         """The second time sends nothing."""
         before = vendor.sent + other.sent
         for _ in range(2):
-            err = run_rig.finish(site.start("sh", "-c", command, keys=KEYS))[1]
+            err = finish_both(site.start("sh", "-c", command, keys=KEYS))[1]
             self.assertEqual(vendor.sent + other.sent - before, sent, err)
 
     def read_until(self, run: subprocess.Popen[str], pattern: str) -> str:
@@ -129,7 +130,7 @@ class Endings(Case):
 
         self.assertEqual([is_offered("o1-pro"), is_offered("gpt-4o")], [False, True])
         self.addCleanup((site.top / "payonce/rebuy").unlink)
-        run_rig.finish(site.payonce("rebuy", "no"))
+        finish(site.payonce("rebuy", "no"))
         self.assertFalse(is_offered("gpt-4o-mini"))
 
     def test_a_program_that_needs_no_more_calls(self) -> None:
@@ -137,7 +138,7 @@ class Endings(Case):
         self.assertRegex(self.go(""), "(?s)not protected.*" + CONNECT)
         self.go("ask('a')")
         err = self.go("")
-        self.assertTrue(err.endswith(run_rig.NO_CALL), err)
+        self.assertTrue(err.endswith(NO_CALL), err)
         self.assertNotRegex(err, "(?m)warning|^  ")
         self.assertRegex(self.go("", python="true"), "(?s)not protected.*" + CONNECT)
 
@@ -155,7 +156,7 @@ class Endings(Case):
             "import threading; threading.Thread(target=ask, args='a', daemon=True).start(); sys.stdin.read()"
         )
         processes.wait(lambda: vendor.sent > before, "the call")
-        self.assertRegex(run_rig.finish(run)[1], "; 1 got no result\n$")
+        self.assertRegex(finish_both(run)[1], "; 1 got no result\n$")
         vendor.gate.set()
         self.assertNotIn("no result", self.go("ask('a')"))
 
@@ -261,10 +262,10 @@ class Slots(Case):
         )
         batch = site.payonce("batch", *words.split(), keys=KEYS)
         processes.wait(lambda: vendor.sent > before, "the first row")
-        status = run_rig.finish(site.payonce("status", keys=KEYS))[0]
+        status = finish(site.payonce("status", keys=KEYS))
         self.assertRegex(status, r"queued slots: .*\n +all slots of the kind are in use \(1\); raise --concurrency")
         vendor.gate.set()
-        run_rig.finish(batch)
+        finish(batch)
 
 
 class Silence(Case):
@@ -273,25 +274,25 @@ class Silence(Case):
         call = 'curl -s $OPENAI_BASE_URL/things -H "Authorization: Bearer $OPENAI_API_KEY"'
         runs = []
         for n, (script, more) in enumerate([("python3 -c 0", []), (call, []), (":", ["--json"]), (":", [])]):
-            runs.append(site.run(f"silent{n}", "sh", "-c", f"{script}; echo; cat", more=more, keys=KEYS))
+            runs.append(site.start_run(f"silent{n}", "sh", "-c", f"{script}; echo; cat", more=more, keys=KEYS))
             runs[-1].stdout.readline()
         self.read_until(runs[-1], f"arrived yet.*\n.*{CONNECT}")
         for run in runs:
-            err = run_rig.finish(run)[1]
+            err = finish_both(run)[1]
             self.assertNotIn("arrived yet", err)
         self.assertRegex(err, CONNECT)
-        self.assertTrue(err.endswith(run_rig.NO_CALL), err)
+        self.assertTrue(err.endswith(NO_CALL), err)
 
     def test_a_launcher_beside_a_real_key(self) -> None:
         """The one whose program has only a placeholder begins first, and is not warned."""
         launcher = "sh", "-c", "python3 -c 0; echo; cat"
         runs = []
         for name, more in (self.id(), []), ("launcher", ["--keep", "FAL_KEY"]):
-            runs.append(site.run(name, *launcher, more=more, keys=[*KEYS, "FAL_KEY"]))
+            runs.append(site.start_run(name, *launcher, more=more, keys=[*KEYS, "FAL_KEY"]))
             runs[-1].stdout.readline()
         self.read_until(runs[-1], f"arrived yet.*\n.*{CONNECT}")
         for run in runs:
-            self.assertNotIn("arrived yet", run_rig.finish(run)[1])
+            self.assertNotIn("arrived yet", finish_both(run)[1])
 
     def test_the_check_does_not_end_the_wait_for_a_retry(self) -> None:
         """The silent run begins later, so the program's ten seconds have passed when it is warned."""
@@ -305,14 +306,14 @@ class Silence(Case):
         self.addCleanup(may_end.set)
         vendor.posts = [(200, stall())]
         (site.top / "program.py").write_text(HEAD + STREAM)
-        run = site.run("stalls", "python3", "program.py", more=["--keep", "FAL_KEY"], keys=[*KEYS, "FAL_KEY"])
+        run = site.start_run("stalls", "python3", "program.py", more=["--keep", "FAL_KEY"], keys=[*KEYS, "FAL_KEY"])
         run.stdout.readline()
-        silent = site.run("clock", "cat", keys=KEYS)
+        silent = site.start_run("clock", "cat", keys=KEYS)
         run.stdout.readline()
         self.read_until(silent, "arrived yet")
         may_end.set()
-        run_rig.finish(run)
-        run_rig.finish(silent)
+        finish(run)
+        finish(silent)
         self.assertEqual(vendor.sent - before, 1)
 
     def test_a_question_without_a_reply(self) -> None:
@@ -322,7 +323,7 @@ class Silence(Case):
             run.stdin.write(typed)
             run.stdin.flush()
             screen = run.stdout.read()
-            run_rig.finish(run)
+            finish(run)
             self.assertIn("will fail; `payonce rebuy`", screen)
             return "[y/n]" in screen
 
@@ -335,8 +336,8 @@ class Silence(Case):
 if __name__ == "__main__":
     need(sdk_python := os.environ.get("PAYONCE_SDK_PYTHON", ""), "PAYONCE_SDK_PYTHON is not set")
     vendor, other = Vendor(), Vendor()
-    with run_rig.Rig(vendor) as site:
+    with run_rig.RunRig(vendor) as site:
         site.environment["PROTECTED"] = other.url
         # It saves each start that of an instance.
-        site.run("holder", "sh", "-c", "echo; cat", keys=KEYS).stdout.readline()
+        site.start_run("holder", "sh", "-c", "echo; cat", keys=KEYS).stdout.readline()
         unittest.main(warnings="ignore")

@@ -8,6 +8,7 @@ import signal
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase
 from mocks.object_vendor import ObjectVendor
 
@@ -35,13 +36,13 @@ class Base(TestCase):
         return site.payonce("run", self.tag, "--real-money", *more, "--", *command, keys=KEYS, **options)
 
     def ask(self, *prompts, status=0, more=()):
-        return run_rig.finish(self.start(*calls(*prompts), more=more), status)
+        return finish_both(self.start(*calls(*prompts), more=more), status)
 
     def statuses(self, *prompts, **options):
         return [int(line.split()[0]) for line in self.ask(*prompts, **options)[0].splitlines()]
 
     def paste(self, err, option, status=0):
-        return run_rig.finish(site.start("sh", "-c", run_rig.advised(err, option), keys=KEYS), status)
+        return finish_both(site.start("sh", "-c", run_rig.advised(err, option), keys=KEYS), status)
 
     def interrupt(self, *command, more=()):
         """Ends a run attempt while the vendor holds its request.  Returns its closing lines."""
@@ -49,7 +50,7 @@ class Base(TestCase):
         run = self.start(*command, more=more)
         processes.wait(lambda: self.tag in vendor.reached, "the request")
         run.terminate()
-        return run_rig.finish(run, 128 + signal.SIGTERM)[1]
+        return finish_both(run, 128 + signal.SIGTERM)[1]
 
 
 class Fresh(Base):
@@ -58,7 +59,7 @@ class Fresh(Base):
     def test_samples_stay_distinct(self):
         first = answers(self.ask(*[self.tag] * 3)[0])
         out, err = self.ask(*[self.tag] * 2, more=self.FRESH)
-        self.assertEqual((len({*first, *answers(out)}), run_rig.counts(err), "--no-replay" in err), (5, (0, 2), False))
+        self.assertEqual((len({*first, *answers(out)}), last_counts(err), "--no-replay" in err), (5, (0, 2), False))
         out, err = self.ask(*[self.tag] * 6)
         self.assertEqual((answers(out)[:3], len(self.charges)), (first, 6))
         self.assertRegex(
@@ -77,15 +78,15 @@ class Fresh(Base):
         self.interrupt(*calls(prompt), more=self.FRESH)
         vendor.gate.set()
         out, err = self.ask(prompt, prompt, more=self.FRESH)
-        self.assertEqual((first + answers(out), run_rig.counts(err)), (answers(" ".join(self.charges)), (1, 1)))
+        self.assertEqual((first + answers(out), last_counts(err)), (answers(" ".join(self.charges)), (1, 1)))
 
     def test_a_job_is_replayed_until_its_result_was_polled(self):
         command = "sh", "-c", run_rig.JOB % f"{self.tag} held"
         self.assertIn("still open", self.interrupt(*command))
         vendor.gate.set()
-        run_rig.finish(site.payonce("watch", "--job", self.tag))
+        finish(site.payonce("watch", "--job", self.tag))
         for charges in 1, 2, 3:
-            out = run_rig.finish(self.start(*command, more=self.FRESH))[0]
+            out = finish(self.start(*command, more=self.FRESH))
             self.assertEqual((out.splitlines()[1:], len(self.charges)), (self.charges[-1:], charges))
 
     def test_uploads_and_unlisted_posts_are_replayed(self):
@@ -93,7 +94,7 @@ class Fresh(Base):
             'send() { curl -sH "Authorization: Bearer $OPENAI_API_KEY" "$@"; }; '
             f"send $OPENAI_BASE_URL/files -F 'file=x;filename=a'; send $OPENAI_BASE_URL/batches -d {self.tag}"
         )
-        first, again = (run_rig.finish(self.start("sh", "-c", script, more=self.FRESH))[0] for _ in range(2))
+        first, again = (finish(self.start("sh", "-c", script, more=self.FRESH)) for _ in range(2))
         self.assertEqual((first, len(self.charges)), (again, 1))
 
 
@@ -117,9 +118,7 @@ class Open(Base):
         self.paste(err, "--park")
         vendor.gate.set()
         late = self.charges[0].split()[1]
-        processes.wait(
-            lambda: late in run_rig.finish(site.payonce("show", task, "--json", *own))[0], "the late response"
-        )
+        processes.wait(lambda: late in finish(site.payonce("show", task, "--json", *own)), "the late response")
 
     def test_a_parked_call_frees_the_only_slot(self):
         err, _ = self.hang(["--state", site.top / "narrow", "--concurrency", "1"])
@@ -132,10 +131,8 @@ class Open(Base):
         err, task = self.hang()
         self.paste(err, "--park", 3)
         vendor.gate.set()
-        processes.wait(
-            lambda: "SUCCEEDED" in run_rig.finish(site.payonce("show", task, "--json"))[0], "the late response"
-        )
-        self.assertEqual((run_rig.counts(self.paste(err, "--park")[1]), len(self.charges)), ((1, 1), 2))
+        processes.wait(lambda: "SUCCEEDED" in finish(site.payonce("show", task, "--json")), "the late response")
+        self.assertEqual((last_counts(self.paste(err, "--park")[1]), len(self.charges)), ((1, 1), 2))
 
     def test_a_decision_buys_it_once_it_is_parked(self):
         task = self.hang()[1]
@@ -166,12 +163,12 @@ class Decisions(Base):
         samples = [self.dear("stream")] * 2
         self.ask(*samples)
         out, err = self.ask(*samples, more=["--rebuy-below", "0.01"])
-        self.assertEqual((len(answers(out)), run_rig.counts(err), len(self.charges)), (1, (2, 0), 1))
+        self.assertEqual((len(answers(out)), last_counts(err), len(self.charges)), (1, (2, 0), 1))
         self.assertRegex(err, r"did not buy task \d+ again, which was billed for an error: its price")
         self.assertEqual(
-            run_rig.counts(self.ask(*samples, more=["--rebuy-below", "1", "--rebuy-total", "0.1"])[1]), (2, 0)
+            last_counts(self.ask(*samples, more=["--rebuy-below", "1", "--rebuy-total", "0.1"])[1]), (2, 0)
         )
-        self.assertEqual(run_rig.counts(self.ask(*samples, more=["--rebuy-below", "1"])[1]), (1, 1))
+        self.assertEqual(last_counts(self.ask(*samples, more=["--rebuy-below", "1"])[1]), (1, 1))
 
     def test_a_retry_after_a_billed_error_counts(self):
         self.errors += [(200, "server_error")] * 5
@@ -220,7 +217,7 @@ class Decisions(Base):
 
 
 if __name__ == "__main__":
-    with run_rig.Rig(ObjectVendor()) as site:
+    with run_rig.RunRig(ObjectVendor()) as site:
         vendor = site.vendor
         shutil.copy(run_rig.TEST_DIR / "caller.py", site.top)
         site.gateway()

@@ -6,6 +6,7 @@ import shutil
 import unittest
 
 from harness import run_rig
+from harness.account import finish
 from harness.testcase import TestCase
 
 tags = (f"tag{n}" for n in itertools.count(1))
@@ -23,7 +24,7 @@ class Defaults(TestCase):
             )
             for tag in lost
         ]
-        out = run_rig.finish(
+        out = finish(
             site.payonce(
                 "run",
                 self.id(),
@@ -39,7 +40,7 @@ class Defaults(TestCase):
                 *calls,
                 keys=["OPENAI_API_KEY"],
             )
-        )[0]
+        )
         again = sum(len(site.vendor.charges[tag]) - 1 for tag in lost)
         self.assertEqual(out.count("200 gen"), again, out)
         return again
@@ -51,7 +52,7 @@ class Defaults(TestCase):
 
     def test_rebuy_yes(self):
         self.addCleanup((site.top / "payonce/rebuy").unlink)
-        run_rig.finish(site.payonce("rebuy", "yes"))
+        finish(site.payonce("rebuy", "yes"))
         self.check_decision()
 
     def test_a_standing_decision(self):
@@ -64,6 +65,6 @@ class Defaults(TestCase):
 
 
 if __name__ == "__main__":
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         shutil.copy(run_rig.TEST_DIR / "caller.py", site.top)
         unittest.main(warnings="ignore")

@@ -7,6 +7,7 @@ import signal
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase, need
 
 # Each prints the text of the deltas, and fails unless the final response has the same.
@@ -43,7 +44,7 @@ class Background(TestCase):
         return site.payonce("run", self.id(), "--", *command)
 
     def payonce(self, *words):
-        return run_rig.finish(site.payonce("-c", site.state / "payonce.conf", *words))[0]
+        return finish(site.payonce("-c", site.state / "payonce.conf", *words))
 
     def last_task(self):
         task = json.loads(self.payonce("list", "--json", "--limit", "1"))
@@ -51,8 +52,8 @@ class Background(TestCase):
 
     def assert_recovered(self, tag, *command):
         for _ in range(2):
-            out, err = run_rig.finish(self.start(*command))
-            self.assertEqual((out.splitlines(), run_rig.counts(err)), (site.vendor.charges[tag], (1, 0)))
+            out, err = finish_both(self.start(*command))
+            self.assertEqual((out.splitlines(), last_counts(err)), (site.vendor.charges[tag], (1, 0)))
 
     def test_a_cut_stream_is_polled(self):
         for tag, *command in (
@@ -61,14 +62,14 @@ class Background(TestCase):
             ("tag3", python, "-c", GEMINI, "tag3 breaks"),
         ):
             with self.subTest(tag):
-                out, err = run_rig.finish(self.start(*command), status=1)
+                out, err = finish_both(self.start(*command), status=1)
                 self.assertEqual(out, "")
                 self.assertNotIn("parked", err)
                 self.assert_recovered(tag, *command)
 
     def test_a_whole_stream_is_recorded(self):
         command = python, "-c", PLAIN, "tag4"
-        self.assertEqual(run_rig.finish(self.start(*command))[0].splitlines(), site.vendor.charges["tag4"])
+        self.assertEqual(finish(self.start(*command)).splitlines(), site.vendor.charges["tag4"])
         self.assert_recovered("tag4", *command)
         task = self.last_task()
         self.assertIn(task["remote_request_id"], task["result"]["stream"])
@@ -84,27 +85,27 @@ class Background(TestCase):
         self.assertIn(task["remote_request_id"], receipt.read_text())
         (worker,) = (p for p in processes.family({site.instance().session}) if f"task {task['id']} sent" in p.title)
         processes.send(worker, signal.SIGKILL)
-        run_rig.finish(first, status=1)
+        finish(first, status=1)
         second = self.start(*command)
         processes.wait(lambda: any(e["reason"] == "recovered" for e in self.last_task()["events"]))
         site.vendor.gate.set()
-        self.assertEqual(run_rig.finish(second)[0].splitlines(), site.vendor.charges["tag5"])
+        self.assertEqual(finish(second).splitlines(), site.vendor.charges["tag5"])
 
     def test_a_refused_key_ends_a_private_run(self):
         def start():
-            return site.run("revoked", python, "-c", PLAIN, "tag8 breaks")
+            return site.start_run("revoked", python, "-c", PLAIN, "tag8 breaks")
 
         site.vendor.refuses_reads = True
         self.addCleanup(setattr, site.vendor, "refuses_reads", False)
-        run_rig.finish(start(), status=1)
-        err = run_rig.finish(start(), status=128 + signal.SIGTERM)[1]
+        finish(start(), status=1)
+        err = finish_both(start(), status=128 + signal.SIGTERM)[1]
         self.assertRegex(err, "(?s)poll: http 401: this key was revoked.*Correct the key")
         site.vendor.refuses_reads = False
-        self.assertEqual(run_rig.finish(start())[0].splitlines(), site.vendor.charges["tag8"])
+        self.assertEqual(finish(start()).splitlines(), site.vendor.charges["tag8"])
 
     def park(self, tag):
         command = python, "-c", PYTHON, f"{tag} breaks", "foreground"
-        run_rig.finish(self.start(*command), status=1)
+        finish(self.start(*command), status=1)
         processes.wait(lambda: self.last_task()["status"] == "OUTCOME_UNKNOWN")
         return command, ["resolve", self.last_task()["id"], "--actor", "ann", "--note", "a test"]
 
@@ -116,7 +117,7 @@ class Background(TestCase):
     def test_a_result_that_has_no_events_is_an_error(self):
         command, resolve = self.park("tag7")
         self.payonce(*resolve, "succeeded", "--result", '{"text": "by hand"}')
-        self.assertRegex(run_rig.finish(self.start(*command), status=1)[1], "424.*cannot be sent as a stream")
+        self.assertRegex(finish_both(self.start(*command), status=1)[1], "424.*cannot be sent as a stream")
         self.assertEqual(len(site.vendor.charges["tag7"]), 1)
 
 
@@ -125,7 +126,7 @@ python, modules = os.environ.get("PAYONCE_SDK_PYTHON"), os.environ.get("NODE_PAT
 
 if __name__ == "__main__":
     need(python and modules and shutil.which("node"), "the SDKs of .ci/install are not installed")
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         (site.top / "node_modules").symlink_to(modules)
         site.gateway()
         unittest.main(warnings="ignore")

@@ -13,6 +13,7 @@ import urllib.parse
 import urllib.request
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.run_rig import advised
 from harness.testcase import TestCase
 from mocks.billing_vendor import BillingVendor
@@ -26,7 +27,7 @@ def calls(*prompts):
 
 
 def paste(command, status=0, **options):
-    return run_rig.finish(site.start("sh", "-c", command, **{"keys": KEYS, **options}), status)
+    return finish_both(site.start("sh", "-c", command, **{"keys": KEYS, **options}), status)
 
 
 class Base(TestCase):
@@ -41,13 +42,13 @@ class Base(TestCase):
         return site.payonce("run", self.tag, "--real-money", *more, "--", *command, **{"keys": KEYS, **options})
 
     def ask(self, *prompts, status=0, more=(), **options):
-        return run_rig.finish(self.start(*calls(*prompts), more=more, **options), status)
+        return finish_both(self.start(*calls(*prompts), more=more, **options), status)
 
     def statuses(self, *prompts, **options):
         return [int(line.split()[0]) for line in self.ask(*prompts, **options)[0].splitlines()]
 
     def listed(self):
-        out = run_rig.finish(site.payonce("list", "--job", self.tag, "--answers", "--json"))[0]
+        out = finish(site.payonce("list", "--job", self.tag, "--answers", "--json"))
         return [json.loads(line) for line in out.splitlines()]
 
     def page(self):
@@ -85,7 +86,7 @@ class LostCalls(Base):
         for _ in range(2):
             err = self.ask(prompt, status=3)[1]
         for replays, use in (0, "bought"), (1, "replayed"):
-            self.assertEqual(run_rig.counts(paste(advised(err, "--retry-parked"))[1]), (replays, 1 - replays))
+            self.assertEqual(last_counts(paste(advised(err, "--retry-parked"))[1]), (replays, 1 - replays))
             self.assertEqual([task["replays"] for task in self.listed()], [replays])
             self.assertRegex(self.page(), rf'(?s) saved by {replays} replay.*>{use}</td>.*"replays">{replays or ""}<')
         self.assertEqual(len(self.charges), 2)
@@ -107,16 +108,16 @@ class LostCalls(Base):
         self.assertIn("at risk", self.ask(*prompts, more=["--retry-parked"], status=1)[1])
         self.assertEqual(len(self.charges), 2)
         out, err = paste(advised(err, "--retry-parked"))
-        self.assertEqual((run_rig.counts(err), len(self.charges)), ((1, 1), 3))
+        self.assertEqual((last_counts(err), len(self.charges)), ((1, 1), 3))
         self.assertNotIn("risk", out)
-        self.assertEqual(run_rig.counts(self.ask(*prompts)[1]), (2, 0))
+        self.assertEqual(last_counts(self.ask(*prompts)[1]), (2, 0))
 
     def test_a_call_that_an_operator_requeued_counts_as_bought_once(self):
         self.errors.append((500, "server_error"))
         task = re.search(r"Task (\d+) may have been billed", self.ask(self.tag)[1])[1]
-        run_rig.finish(site.payonce("resolve", task, "requeue", "--actor", "me", "--note", "again"))
-        self.assertEqual(run_rig.counts(self.ask(self.tag)[1]), (0, 1))
-        self.assertEqual(run_rig.counts(self.ask(self.tag)[1]), (1, 0))
+        finish(site.payonce("resolve", task, "requeue", "--actor", "me", "--note", "again"))
+        self.assertEqual(last_counts(self.ask(self.tag)[1]), (0, 1))
+        self.assertEqual(last_counts(self.ask(self.tag)[1]), (1, 0))
 
     def test_the_programs_own_retry_goes_through(self):
         self.errors += [(500, "server_error"), (0, ""), (502, "x"), (0, ""), (503, "x")]
@@ -162,12 +163,12 @@ class BadAnswers(Base):
         prompts = self.tag, f"{self.tag} bad={first[1]}", self.tag
         err = self.ask(*prompts, status=3)[1]
         self.assertNotIn("--redo", err)
-        self.assertEqual(run_rig.counts(paste(advised(err, "run"), 3)[1]), (2, 0))
+        self.assertEqual(last_counts(paste(advised(err, "run"), 3)[1]), (2, 0))
         task = re.search(r"received is task (\d+)", err)[1]
         for counts in (2, 1), (3, 0):
             out, text = self.ask(*prompts, more=["--redo", task])
             again = out.split()[1::2]
-            self.assertEqual((again[::2], run_rig.counts(text)), (first[::2], counts))
+            self.assertEqual((again[::2], last_counts(text)), (first[::2], counts))
             self.assertNotIn("differs", text)
         self.assertNotIn(again[1], first)
         last = self.ask(self.tag, self.tag, self.tag, more=["--redo", "last"])[0].split()[1::2]
@@ -191,11 +192,11 @@ class BadAnswers(Base):
         self.errors.append((200, "server_error"))
         err = self.ask(f"{self.tag} strict stream", status=3)[1]
         for counts in (0, 1), (1, 0):
-            self.assertEqual(run_rig.counts(paste(advised(err, "--redo"))[1]), counts)
+            self.assertEqual(last_counts(paste(advised(err, "--redo"))[1]), counts)
 
     def test_a_missing_name_or_program_is_the_only_error(self):
-        self.assertIn("NAME is missing", run_rig.finish(site.payonce("run", "--real-money", "--", "true"), 2)[1])
-        self.assertNotIn("base URL", run_rig.finish(self.start("./no-such-program"), 127)[1])
+        self.assertIn("NAME is missing", finish_both(site.payonce("run", "--real-money", "--", "true"), 2)[1])
+        self.assertNotIn("base URL", finish_both(self.start("./no-such-program"), 127)[1])
 
     def test_redo_takes_only_an_ended_task_of_this_run(self):
         self.assertIn("no response", self.ask(self.tag, more=["--redo", "last"], status=1)[1])
@@ -209,7 +210,7 @@ class BadAnswers(Base):
         for request in self.message(stream=True), self.message():
             self.errors.append((200, "overloaded_error"))
             self.assertEqual(self.ask(request)[0], "200\n")
-        self.assertEqual(run_rig.counts(self.ask(self.message(), self.message(stream=True))[1]), (0, 2))
+        self.assertEqual(last_counts(self.ask(self.message(), self.message(stream=True))[1]), (0, 2))
 
     def test_another_error_is_replayed_until_the_user_decides(self):
         for more in ["--rebuy-below", "0.10"], ["--redo", "last"]:
@@ -217,7 +218,7 @@ class BadAnswers(Base):
             self.errors.append((200, "server_error"))
             self.ask(prompt, status=3)
             self.ask(prompt, status=3)
-            self.assertEqual(run_rig.counts(self.ask(prompt, more=more)[1]), (0, 1))
+            self.assertEqual(last_counts(self.ask(prompt, more=more)[1]), (0, 1))
 
     def test_an_error_that_the_program_has_retried_is_not_bought_again(self):
         self.errors.append((200, "server_error"))
@@ -236,7 +237,7 @@ class Identity(Base):
                 for which in ("first", "second")
             ][1]
             is_bought = pair["right"].startswith("buy")
-            self.assertEqual(run_rig.counts(err), (0, 1) if is_bought else (1, 0), pair)
+            self.assertEqual(last_counts(err), (0, 1) if is_bought else (1, 0), pair)
             if is_bought:
                 self.assertRegex(
                     err,
@@ -269,7 +270,7 @@ class Identity(Base):
     def test_a_listed_header_counts(self):
         for version, counts in (None, (0, 1)), ("2023-06-01", (1, 0)), ("2023-01-01", (0, 1)):
             headers = {"anthropic-version": version} if version else {"x-other": "1"}
-            self.assertEqual(run_rig.counts(self.ask(self.message() | {"headers": headers})[1]), counts)
+            self.assertEqual(last_counts(self.ask(self.message() | {"headers": headers})[1]), counts)
 
     def test_a_base_url_may_resolve_to_a_private_address(self):
         url = vendor.url.replace("127.0.0.1", "127.1") + "/v1"
@@ -285,9 +286,9 @@ class Identity(Base):
             err = self.ask(self.tag, more=state, status=1, **moved)[1]
             self.assertRegex(err, f"{vendor.url}/v1, but .* {other.url}/v1")
             self.assertIn("again there (up to 1 finished)", err)
-            self.assertEqual(run_rig.counts(paste(advised(err, f"address {choice}"), **moved)[1]), counts)
+            self.assertEqual(last_counts(paste(advised(err, f"address {choice}"), **moved)[1]), counts)
             self.assertEqual(len(other.charges[self.tag]), counts[1])
-            self.assertEqual(run_rig.counts(self.ask(self.tag, more=state, **moved)[1]), (1, 0))
+            self.assertEqual(last_counts(self.ask(self.tag, more=state, **moved)[1]), (1, 0))
             self.assertEqual(self.ask(self.tag, more=state)[0], first)
         self.errors = vendor.errors[self.tag]
         self.errors.append((502, "server_error"))
@@ -304,14 +305,14 @@ class Refusals(Base):
     def test_the_limit(self):
         err = self.ask(*[self.tag] * 4, more=["--limit=0.002"])[1]
         self.assertIn("2 over the limit", err)
-        self.assertEqual(run_rig.counts(paste(advised(err, "--limit"))[1]), (2, 2))
+        self.assertEqual(last_counts(paste(advised(err, "--limit"))[1]), (2, 2))
 
     def test_a_model_without_a_price_under_the_limit(self):
         err = self.ask(self.message(model="unheard-of"), more=["--limit", "1"])[1]
         self.assertIn("1 without a price under", err)
         self.assertIn("remove the limit with --limit none", err)
         err = self.ask(self.message(model="unheard-of"), more=["--limit", "none"])[1]
-        self.assertEqual(run_rig.counts(err), (0, 1))
+        self.assertEqual(last_counts(err), (0, 1))
 
     def test_a_passed_path_is_not_replayed(self):
         stores = [
@@ -373,8 +374,8 @@ class NotInTheWay(Base):
         run = self.start("sh", "-c", f"for i in $(seq 20); do {one} & done; wait")
         processes.wait(lambda: len(self.charges) == 20 or run.poll() is not None, "all calls")
         vendor.gate.set()
-        err = run_rig.finish(run)[1]
-        self.assertEqual((run_rig.counts(err), "waiting" in err), ((0, 20), False), err)
+        err = finish_both(run)[1]
+        self.assertEqual((last_counts(err), "waiting" in err), ((0, 20), False), err)
 
     def test_waiting_is_said_once(self):
         one = shlex.join(map(str, calls(f"{self.tag} held")))
@@ -386,7 +387,7 @@ class NotInTheWay(Base):
             run = self.start("sh", "-c", f"{one} & {one}; wait", more=more)
             self.assertIn(words, next(line for line in run.stderr if "calls are waiting" in line))
             vendor.gate.set()
-            self.assertNotIn("waiting", run_rig.finish(run)[1])
+            self.assertNotIn("waiting", finish_both(run)[1])
 
     def test_a_vendor_that_cannot_be_reached_is_named(self):
         with socket.socket() as closed:
@@ -397,7 +398,7 @@ class NotInTheWay(Base):
             )
             self.assertIn(f"port {port}", next(line for line in run.stderr if "be reached" in line))
             run.terminate()
-            self.assertIn("0 bought", run_rig.finish(run, 128 + signal.SIGTERM)[1])
+            self.assertIn("0 bought", finish_both(run, 128 + signal.SIGTERM)[1])
 
     def test_a_program_that_outlives_its_run_buys_nothing(self):
         for number in signal.SIGKILL, signal.SIGTERM:
@@ -411,7 +412,7 @@ class NotInTheWay(Base):
 
     def test_a_variable_can_be_kept(self):
         def variables(*more):
-            out = run_rig.finish(self.start("env", more=more, GOOGLE_API_KEY="for-maps", keys=["OPENAI_API_KEY"]))[0]
+            out = finish(self.start("env", more=more, GOOGLE_API_KEY="for-maps", keys=["OPENAI_API_KEY"]))
             return dict(line.split("=", 1) for line in out.splitlines())
 
         kept = variables("--keep", "GOOGLE_API_KEY")
@@ -423,7 +424,7 @@ class NotInTheWay(Base):
         settings = site.top / "acme.conf"
         settings.write_text(f"""provider acme {{ like = openai_compatible  base = "{vendor.url}/v1"
             sdk {{ keys = {{ACME_KEY}}  urls = {{ACME_URL}} }} }}""")
-        out, err = run_rig.finish(
+        out, err = finish_both(
             self.start(
                 "sh",
                 "-c",
@@ -434,7 +435,7 @@ class NotInTheWay(Base):
                 more=["--settings", settings, "--state", site.top / "acme"],
             )
         )
-        self.assertEqual(run_rig.counts(err), (0, 1))
+        self.assertEqual(last_counts(err), (0, 1))
         self.assertIn("for-acme", vendor.keys)
 
 
@@ -444,7 +445,7 @@ class AtAService(Base):
 
     def test_a_client_may_redo_but_not_decide(self):
         self.ask(self.tag)
-        self.assertEqual(run_rig.counts(self.ask(self.tag, more=["--redo", "last"])[1]), (0, 1))
+        self.assertEqual(last_counts(self.ask(self.tag, more=["--redo", "last"])[1]), (0, 1))
         for more in ["--rebuy-below", "1"], ["--pass", "/x"]:
             self.assertIn("needs --real-money", self.ask(more=more, status=2)[1])
         self.errors.append((500, "server_error"))
@@ -454,13 +455,13 @@ class AtAService(Base):
         self.assertIn("operator", self.ask(f"{self.tag} lost", more=retry, before=["-d", as_reader], status=1)[1])
         self.assertEqual(len(self.charges), 3)
         self.assertEqual(
-            run_rig.counts(self.ask(f"{self.tag} lost", more=retry, before=["-c", site.state / "payonce.conf"])[1]),
+            last_counts(self.ask(f"{self.tag} lost", more=retry, before=["-c", site.state / "payonce.conf"])[1]),
             (0, 1),
         )
 
 
 if __name__ == "__main__":
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         vendor = site.vendor
         shutil.copy(run_rig.TEST_DIR / "caller.py", site.top)
         console = site.gateway()

@@ -9,6 +9,7 @@ import subprocess
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase, need
 from mocks.object_vendor import ObjectVendor
 
@@ -41,7 +42,7 @@ class Base(TestCase):
         return site.payonce("run", self.tag, "--real-money", *more, "--", *command, **{"keys": KEYS} | options)
 
     def ask(self, *prompts, status=0, **options):
-        return run_rig.finish(self.start(*calls(*prompts), **options), status)
+        return finish_both(self.start(*calls(*prompts), **options), status)
 
     def assert_stopped(self):
         self.assertEqual((site.instance(), sorted(p.name for p in (site.state / "secrets").glob("[aor]*"))), (None, []))
@@ -53,7 +54,7 @@ class Strict(Base):
         self.ask(self.tag, self.tag, more=["--limit", "0"], status=NOT_WHOLE)
         self.ask(self.tag, self.tag, more=["--strict", "--json"], status=NOT_WHOLE)
         lenient = self.start(*calls(self.tag, self.tag), more=["--no-strict"])
-        self.assertRegex(run_rig.finish(lenient)[1], "; 1 refused\n$")
+        self.assertRegex(finish_both(lenient)[1], "; 1 refused\n$")
         self.assertEqual(lenient.returncode, 0)
         self.ask(f"{self.tag} strict", more=["--strict"], status=3)
         self.errors.append((500, "server_error"))
@@ -67,7 +68,7 @@ class Strict(Base):
 class Replay(Base):
     def replay(self, *command, status=0, more=(), **options):
         seen = len(vendor.seen)
-        result = run_rig.finish(self.start(*command, more=["--replay-only", *more], **{"keys": ()} | options), status)
+        result = finish_both(self.start(*command, more=["--replay-only", *more], **{"keys": ()} | options), status)
         self.assertEqual(vendor.seen[seen:], [])
         return result
 
@@ -86,7 +87,7 @@ class Replay(Base):
             self.assertIn("2 without a recorded response", err)
         for counts in (1, 2), (3, 0):
             command = run_rig.advised(err, "run").replace("--limit 0", "")
-            self.assertEqual(run_rig.counts(run_rig.finish(site.start("sh", "-c", command, keys=KEYS))[1]), counts)
+            self.assertEqual(last_counts(finish_both(site.start("sh", "-c", command, keys=KEYS))[1]), counts)
 
     def test_it_buys_nothing_beside_a_command_that_has_keys(self):
         self.errors.append((500, "server_error"))
@@ -110,7 +111,7 @@ class Replay(Base):
             UPLOAD,
             self.tag,
         )
-        first = run_rig.finish(self.start(*command))[0]
+        first = finish(self.start(*command))
         processes.wait(lambda: not site.instance(), "the end of the instance")
         self.assertEqual(self.replay(*command, **NO_URLS)[0], first)
 
@@ -138,11 +139,11 @@ class Replay(Base):
             (place / "evals.py").write_text(program)
             for path in place, place / "cache":
                 os.chown(path, user.pw_uid, user.pw_gid)
-        first = run_rig.finish(site.start("sh", "-c", recipe, keys=KEYS[:1]))[0]
+        first = finish(site.start("sh", "-c", recipe, keys=KEYS[:1]))
         self.assertNotIn(run_rig.KEYS["OPENAI_API_KEY"].encode(), (site.top / "cache/state.tar").read_bytes())
         shutil.copy(site.top / "cache/state.tar", home / "cache")
         os.chown(home / "cache/state.tar", other.pw_uid, other.pw_gid)
-        out, err = run_rig.finish(
+        out, err = finish_both(
             processes.start(
                 "env",
                 "-C",
@@ -157,7 +158,7 @@ class Replay(Base):
                 text=True,
             )
         )
-        self.assertEqual((out, run_rig.counts(err), len(self.charges)), (first, (2, 0), 2), err)
+        self.assertEqual((out, last_counts(err), len(self.charges)), (first, (2, 0), 2), err)
 
 
 class Stop(Base):
@@ -169,10 +170,10 @@ class Stop(Base):
         next(line for line in run.stderr if "to stop" in line)
         run.terminate()
         vendor.gate.set()
-        run_rig.finish(run, 128 + signal.SIGTERM)
+        finish(run, 128 + signal.SIGTERM)
         self.assert_stopped()
         err = self.ask(f"{self.tag} held", more=["--replay-only", "--stop"], keys=())[1]
-        self.assertEqual((run_rig.counts(err), len(self.charges)), ((1, 0), 1))
+        self.assertEqual((last_counts(err), len(self.charges)), ((1, 0), 1))
         self.assert_stopped()
 
     def test_a_job_is_left_to_the_next_attempt(self):
@@ -181,15 +182,15 @@ class Stop(Base):
         run = self.start(*command, more=["--stop"])
         run.stdout.readline()
         run.terminate()
-        run_rig.finish(run, 128 + signal.SIGTERM)
+        finish(run, 128 + signal.SIGTERM)
         self.assert_stopped()
         vendor.gate.set()
-        self.assertEqual(run_rig.finish(self.start(*command))[0].splitlines()[1:], self.charges)
+        self.assertEqual(finish(self.start(*command)).splitlines()[1:], self.charges)
 
 
 if __name__ == "__main__":
     need(os.environ.get("PAYONCE_SDK_PYTHON"), "PAYONCE_SDK_PYTHON is not set")
-    with run_rig.Rig(ObjectVendor()) as site:
+    with run_rig.RunRig(ObjectVendor()) as site:
         vendor = site.vendor
         shutil.copy(run_rig.TEST_DIR / "caller.py", site.top)
         unittest.main(warnings="ignore")

@@ -6,6 +6,7 @@ import signal
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase
 
 ONLY = ["OPENAI_API_KEY"]
@@ -34,23 +35,23 @@ def await_stop():
 class Command(TestCase):
     def setUp(self):
         global site, vendor
-        site = run_rig.Rig()
+        site = run_rig.RunRig()
         vendor = site.vendor
         self.addCleanup(site.close)
 
     def test_two_runs_start_one_instance_and_share_their_calls(self):
         vendor.gate.clear()
-        runs = [site.run("both", *ask("tag1 held"), keys=ONLY) for _ in range(2)]
+        runs = [site.start_run("both", *ask("tag1 held"), keys=ONLY) for _ in range(2)]
         processes.wait(lambda: "tag1" in vendor.reached, "the call")
         vendor.gate.set()
-        results = list(map(run_rig.finish, runs))
+        results = list(map(finish_both, runs))
         self.assertEqual(results[0][0], results[1][0])
-        self.assertEqual(sorted(run_rig.counts(err) for _, err in results), [(0, 1), (1, 0)])
+        self.assertEqual(sorted(last_counts(err) for _, err in results), [(0, 1), (1, 0)])
         self.assertEqual(vendor.keys, {run_rig.KEYS["OPENAI_API_KEY"]})
 
     def test_a_killed_run_keeps_its_call_over_a_restart(self):
         vendor.gate.clear()
-        first = site.run("killed", *ask("tag2", "tag2 held", "tag2"), keys=ONLY)
+        first = site.start_run("killed", *ask("tag2", "tag2 held", "tag2"), keys=ONLY)
         processes.wait(lambda: "tag2" in vendor.reached, "the call")
         command = processes.look_up(processes.children(first.pid)[0])
         first.kill()
@@ -58,33 +59,35 @@ class Command(TestCase):
         run_rig.kill(first)
         vendor.gate.set()
         await_stop()
-        out, err = run_rig.finish(site.run("killed", *ask("tag2", "tag2 held", "tag2"), keys=ONLY))
+        out, err = finish_both(site.start_run("killed", *ask("tag2", "tag2 held", "tag2"), keys=ONLY))
         self.assertEqual(re.findall(r"tag2 \w+", out), vendor.charges["tag2"])
         self.assertEqual(
             err.splitlines()[2:], ["payonce: run killed: 2 replayed, $0.0015 saved; 1 bought, $0.00075 spent"]
         )
 
     def test_a_run_brings_its_vendors_to_a_running_instance(self):
-        holder = site.run("holder", "sh", "-c", "echo; cat", keys=ONLY)
+        holder = site.start_run("holder", "sh", "-c", "echo; cat", keys=ONLY)
         holder.stdout.readline()
-        out, err = run_rig.finish(site.run("all", "env"))
+        out, err = finish_both(site.start_run("all", "env"))
         variables = dict(line.split("=", 1) for line in out.splitlines())
         self.assertEqual([name for name, key in run_rig.KEYS.items() if key in out], [])
         self.assertRegex(err.splitlines()[0], "FAL_KEY .protected in Python, Node.js and Bun only")
         for name in "OPENAI_BASE_URL", "ANTHROPIC_BASE_URL", "GOOGLE_GEMINI_BASE_URL":
             self.assertRegex(variables[name], f"^{variables['PAYONCE_RUN_URL']}/")
-        self.assertIn("different key", run_rig.finish(site.run("other", "true", keys=(), OPENAI_API_KEY="another"))[1])
+        self.assertIn(
+            "different key", finish_both(site.start_run("other", "true", keys=(), OPENAI_API_KEY="another"))[1]
+        )
         borrow = (
             'curl -sw "%{http_code}" -o /dev/null -H "Authorization: Bearer $PAYONCE_KEY" $PAYONCE_RUN_URL/openai/v1/'
         )
         self.assertEqual(
-            run_rig.finish(site.run("other", "sh", "-c", f"{borrow}files; {borrow}responses -d {{}}", keys=()), 75)[0],
+            finish(site.start_run("other", "sh", "-c", f"{borrow}files; {borrow}responses -d {{}}", keys=()), 75),
             "401401",
         )
-        run_rig.finish(holder)
+        finish(holder)
 
     def test_the_configured_gateway(self):
-        run_rig.finish(site.run("killed", *ask("tag2"), keys=ONLY))
+        finish(site.start_run("killed", *ask("tag2"), keys=ONLY))
         await_stop()
         site.gateway()
         conf = site.state / "payonce.conf"
@@ -93,41 +96,37 @@ class Command(TestCase):
             return site.payonce("run", *words, keys=(), **options)
 
         self.assertEqual(
-            run_rig.counts(
-                run_rig.finish(site.payonce("-c", conf, "run", "killed", "--", *ask("tag2"), keys=(), PAYONCE_KEY=""))[
-                    1
-                ]
+            last_counts(
+                finish_both(site.payonce("-c", conf, "run", "killed", "--", *ask("tag2"), keys=(), PAYONCE_KEY=""))[1]
             ),
             (1, 0),
         )
-        run_rig.finish(run("x", "--", "sh", "-c", "exit 7"), 7)
-        self.assertIn("no-such: No such file", run_rig.finish(run("x", "--", "./no-such"), 127)[1])
+        finish(run("x", "--", "sh", "-c", "exit 7"), 7)
+        self.assertIn("no-such: No such file", finish_both(run("x", "--", "./no-such"), 127)[1])
         # If the signal came just before a read, dash would run its trap only after that read.
         for script, status in ("trap 'exit 5' TERM; echo; while :; do sleep 0.1; done", 5), ("echo; read x", 143):
             process = run("x", "--", "sh", "-c", script)
             process.stdout.readline()
             process.send_signal(signal.SIGTERM)
             process.wait()
-            self.assertEqual(run_rig.counts(run_rig.finish(process, status)[1]), (0, 0))
+            self.assertEqual(last_counts(finish_both(process, status)[1]), (0, 0))
 
-        out, err = run_rig.finish(run("a b/ä", "--limit", "0.002", "--", *ask(*["tag3"] * 3)), 75)
-        self.assertEqual((run_rig.counts(err), out.count("budget_exceeded") > 0), ((0, 2), True))
-        report = json.loads(run_rig.finish(run("a b/ä", "--json", "--no-strict", "--", *ask(*["tag3"] * 3)))[1])
+        out, err = finish_both(run("a b/ä", "--limit", "0.002", "--", *ask(*["tag3"] * 3)), 75)
+        self.assertEqual((last_counts(err), out.count("budget_exceeded") > 0), ((0, 2), True))
+        report = json.loads(finish_both(run("a b/ä", "--json", "--no-strict", "--", *ask(*["tag3"] * 3)))[1])
         self.assertEqual((report["replayed"], report["bought"], report["limit"]), (2, 0, "0.002"))
-        self.assertEqual(
-            run_rig.counts(run_rig.finish(run("a b/ä", "--limit", "1", "--", *ask(*["tag3"] * 3)))[1]), (2, 1)
-        )
+        self.assertEqual(last_counts(finish_both(run("a b/ä", "--limit", "1", "--", *ask(*["tag3"] * 3)))[1]), (2, 1))
 
-        self.assertIn("client key", run_rig.finish(run("x", "--", "true", PAYONCE_KEY="no"), 1)[1])
-        self.assertIn("run x -- COMMAND", run_rig.finish(run("x"), 2)[1])
-        self.assertIn("run x -- true", run_rig.finish(run("x", "true"), 2)[1])
+        self.assertIn("client key", finish_both(run("x", "--", "true", PAYONCE_KEY="no"), 1)[1])
+        self.assertIn("run x -- COMMAND", finish_both(run("x"), 2)[1])
+        self.assertIn("run x -- true", finish_both(run("x", "true"), 2)[1])
         for words in (
             ["", "--", "true"],
             ["x", "--limit", "lots", "--", "true"],
             ["x", "--strict", "--no-strict", "--", "true"],
             ["x", "--state", "dir", "--", "true"],
         ):
-            self.assertIn("usage:", run_rig.finish(run(*words), 2)[1])
+            self.assertIn("usage:", finish_both(run(*words), 2)[1])
 
     def test_a_service_withholds_the_keys_that_it_cannot_redirect(self):
         site.gateway()
@@ -136,15 +135,15 @@ class Command(TestCase):
             echo $FAL_KEY $GOOGLE_API_KEY $XAI_API_KEY"""
         keys = {"keys": ["FAL_KEY"], "GOOGLE_API_KEY": "for-maps", "XAI_API_KEY": "made-up-xai"}
         words = "run", "own", "--keep", "GOOGLE_API_KEY", "--", "sh", "-c", script.replace("\n", " "), "sh"
-        out, err = run_rig.finish(site.payonce("-c", site.state / "payonce.conf", *words, **keys))
+        out, err = finish_both(site.payonce("-c", site.state / "payonce.conf", *words, **keys))
         self.assertEqual((out, vendor.keys), ("payonce-withheld for-maps payonce-withheld\n", {"payonce-withheld"}))
         self.assertIn("For fal, use the base URL $PAYONCE_RUN_URL/fal and", err)
         self.assertNotIn("$PAYONCE_RUN_URL/xai", err)
-        self.assertEqual(run_rig.counts(run_rig.finish(site.payonce(*words, "too", **keys))[1]), (0, 1))
+        self.assertEqual(last_counts(finish_both(site.payonce(*words, "too", **keys))[1]), (0, 1))
         for _ in range(2):
-            out, _ = run_rig.finish(site.start("sh", "-c", run_rig.advised(err, "--keep FAL_KEY"), **keys))
+            out, _ = finish_both(site.start("sh", "-c", run_rig.advised(err, "--keep FAL_KEY"), **keys))
             self.assertEqual(out, "made-up:fal for-maps made-up-xai\n")
-            out, _ = run_rig.finish(site.start("sh", "-c", run_rig.advised(err, "--real-money"), keys=["FAL_KEY"]))
+            out, _ = finish_both(site.start("sh", "-c", run_rig.advised(err, "--real-money"), keys=["FAL_KEY"]))
             self.assertIn("-payonce-for-fal", out)
 
 

@@ -7,6 +7,7 @@ import sys
 import unittest
 
 from harness import run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase
 
 KEY = run_rig.KEYS["OPENAI_API_KEY"]
@@ -24,12 +25,12 @@ print("other:", os.environ.get("OTHER"))""".replace("\n    ", " ")
 
 
 def payonce(*words, status=0, keys=("OPENAI_API_KEY",), **variables):
-    return run_rig.finish(site.payonce(*words, keys=keys, **variables), status)
+    return finish_both(site.payonce(*words, keys=keys, **variables), status)
 
 
 def paste(said, status=0, keys=("OPENAI_API_KEY",), more=""):
     (command,) = re.findall(r"(?m)^    ((?:cd .*)?\S*payonce .*)$", said)
-    return run_rig.finish(site.start("sh", "-c", command + more, keys=keys), status)
+    return finish_both(site.start("sh", "-c", command + more, keys=keys), status)
 
 
 def models(*words, **options):
@@ -131,7 +132,7 @@ class Incomplete(Case):
         self.assertIn("NAME, --real-money and -- are missing", err)
         self.assertIn("A new name buys every call again", err)
         for replayed in 0, 1:
-            self.assertEqual(run_rig.counts(paste(err)[1]), (replayed, 1 - replayed))
+            self.assertEqual(last_counts(paste(err)[1]), (replayed, 1 - replayed))
 
     def test_a_batch(self):
         file, _, _, *rest = sheet("my rows", "tag71")
@@ -253,7 +254,7 @@ class Incomplete(Case):
 
     def test_on_a_terminal_the_proposal_asks(self):
         line = "bin/payonce batch gpt-4o a.csv --yes --prompt x --real-money"
-        screen = run_rig.finish(site.start("script", "-qec", line, "/dev/null", keys=()), 2)[0]
+        screen = finish(site.start("script", "-qec", line, "/dev/null", keys=()), 2)
         self.assertIn(line.replace(" --yes", "") + " --out a-answers\n", screen)
 
     def test_random_words(self):
@@ -276,7 +277,7 @@ class Incomplete(Case):
         )
         for _ in range(60):
             process = site.payonce(rng.choice(["run", "batch"]), *rng.choices(words, k=rng.randrange(3)), keys=())
-            self.assertRegex(run_rig.finish(process, 2)[1], "^payonce (run|batch): ")
+            self.assertRegex(finish_both(process, 2)[1], "^payonce (run|batch): ")
 
 
 class Models(Case):
@@ -354,7 +355,7 @@ class Advice(Case):
         self.assertNotIn(KEY, err)
         for replayed in 0, 1:
             out, said = paste(err, keys=())
-            self.assertEqual((out, run_rig.counts(said)), ("other: None\n", (replayed, 1 - replayed)))
+            self.assertEqual((out, last_counts(said)), ("other: None\n", (replayed, 1 - replayed)))
 
     def test_a_parked_row_is_bought_by_its_batch(self):
         (site.top / "quick.conf").write_text("provider openai_chat { find { retry_for = 1 } }\n")
@@ -426,7 +427,7 @@ class EnvFile(Case):
         payonce(*words, "--settings", "acme.conf", *command, keys=(), ACME_KEY="for-acme")
         self.dotenv("FAL_KEY=made-up\n")
         _, err = payonce(*words, *command, keys=(), ACME_KEY="for-acme")
-        self.assertEqual(run_rig.counts(err), (1, 0))
+        self.assertEqual(last_counts(err), (1, 0))
         self.assertNotIn(".env", err)
 
     def test_forms(self):
@@ -510,5 +511,5 @@ class EnvFile(Case):
 
 
 if __name__ == "__main__":
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         unittest.main(warnings="ignore")

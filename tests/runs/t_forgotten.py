@@ -8,6 +8,7 @@ import threading
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish_both, last_counts
 from harness.testcase import TestCase, need
 from mocks.server import Scripted
 from mocks.tls_vendor import PNG
@@ -92,12 +93,12 @@ class Vendor(Scripted):
 class Reruns(TestCase):
     def check(self, calls, *command, more=()):
         before = vendor.charges
-        first, _ = run_rig.finish(site.run(self.id(), *command, more=more, keys=KEYS))
+        first, _ = finish_both(site.start_run(self.id(), *command, more=more, keys=KEYS))
         self.assertIn(f"gen{before + 2}x says\n yes", first)
         processes.wait(lambda: not site.keepers(), "the jobs to be collected")
         vendor.jobs.clear()
-        second, err = run_rig.finish(site.run(self.id(), *command, more=more, keys=KEYS))
-        self.assertEqual((second, run_rig.counts(err), vendor.charges), (first, (calls, 0), before + calls))
+        second, err = finish_both(site.start_run(self.id(), *command, more=more, keys=KEYS))
+        self.assertEqual((second, last_counts(err), vendor.charges), (first, (calls, 0), before + calls))
 
     def test_through_a_base_url(self):
         self.check(2, PYTHON, "-c", PROGRAM, more=["--no-preload"])
@@ -109,7 +110,7 @@ class Reruns(TestCase):
 if __name__ == "__main__":
     need(PYTHON and MODULES and shutil.which("node"), "the SDKs of .ci/install are not installed")
     vendor = Vendor()
-    with run_rig.Rig(vendor) as site:
+    with run_rig.RunRig(vendor) as site:
         shutil.copy(run_rig.TEST_DIR / "forgotten.mjs", site.top)
         (site.top / "node_modules").symlink_to(MODULES)
         unittest.main(warnings="ignore")

@@ -8,6 +8,7 @@ import sys
 import unittest
 
 from harness import run_rig
+from harness.account import finish, finish_both
 from harness.testcase import TestCase
 
 SEND = """
@@ -79,11 +80,11 @@ MANY = [chat(f"tag{n} ticket number {n}") for n in range(100, 158)]
 
 def run(name, calls):
     (site.top / "calls.json").write_text(json.dumps(calls))
-    run_rig.finish(site.payonce("run", name, "--", sys.executable, "-c", SEND, "calls.json", keys=()))
+    finish(site.payonce("run", name, "--", sys.executable, "-c", SEND, "calls.json", keys=()))
 
 
 def listed(*words):
-    return [json.loads(line) for line in run_rig.finish(site.payonce("list", "--json", *words))[0].splitlines()]
+    return [json.loads(line) for line in finish(site.payonce("list", "--json", *words)).splitlines()]
 
 
 def tags(*words):
@@ -92,7 +93,7 @@ def tags(*words):
 
 class Found(TestCase):
     def test_prompts(self):
-        out, _ = run_rig.finish(site.payonce("list", "--job", "<night>", "--limit", "99"))
+        out, _ = finish_both(site.payonce("list", "--job", "<night>", "--limit", "99"))
         for prompt in PROMPTS:
             self.assertIn(prompt.partition("\n")[0], out)
 
@@ -121,8 +122,8 @@ class Found(TestCase):
 
     def test_a_bare_word_stays_an_id_or_key(self):
         self.assertEqual(listed("a pear"), [])
-        command = run_rig.finish(site.payonce("list", "a pear", "--limit", "3"))[1].splitlines()[-1]
-        self.assertIn("tag201 a pear", run_rig.finish(site.start("sh", "-c", command))[0])
+        command = finish_both(site.payonce("list", "a pear", "--limit", "3"))[1].splitlines()[-1]
+        self.assertIn("tag201 a pear", finish(site.start("sh", "-c", command)))
 
     def test_response_ids(self):
         for row in listed("--job", "<night>", "--answers")[-4:]:
@@ -136,11 +137,11 @@ class Found(TestCase):
 
 
 if __name__ == "__main__":
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         console = site.gateway()
         run("<night>", CALLS + MANY)
         (site.top / "fruit.csv").write_text("text\ntag200 an apple\ntag201 a pear\n")
-        run_rig.finish(
+        finish(
             site.payonce(
                 "-c",
                 site.state / "payonce.conf",

@@ -6,6 +6,7 @@ import threading
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase
 from mocks.server import Scripted
 
@@ -92,11 +93,11 @@ class Case(TestCase):
 
     def start(self, program, *more):
         (site.top / "program.py").write_text(HEAD + program)
-        return site.run(self.name, "python3", "program.py", more=more, keys=KEYS, **self.variables)
+        return site.start_run(self.name, "python3", "program.py", more=more, keys=KEYS, **self.variables)
 
     def check(self, start, status=0, bought=0):
         before = vendor.charges + other.charges
-        out, self.err = run_rig.finish(start(), status)
+        out, self.err = finish_both(start(), status)
         self.assertEqual(vendor.charges + other.charges - before, bought, self.err)
         return out
 
@@ -115,9 +116,7 @@ class Case(TestCase):
 
     def sql(self, text):
         port, socket = (site.state / "pg/postmaster.pid").read_text().splitlines()[3:5]
-        return run_rig.finish(site.start("psql", "-XAt", "-h", socket, "-p", port, "-U", "payonce", "-c", text))[
-            0
-        ].strip()
+        return finish(site.start("psql", "-XAt", "-h", socket, "-p", port, "-U", "payonce", "-c", text)).strip()
 
     def await_jobs(self):
         processes.wait(
@@ -342,7 +341,7 @@ for url in O + '/files/file-of-mine1/content', file + '/client_secrets', file + 
         first = self.go(program, "--protect", other.url, bought=1)
         other.reply = 410, JSON, {}
         self.assertEqual(self.go(program, "--protect", other.url), first)
-        run_rig.finish(site.payonce("purge", "--job", self.name))
+        finish(site.payonce("purge", "--job", self.name))
         self.assertEqual(self.sql("SELECT count(*) FROM payonce.run_download WHERE length(body) > 1e6"), "0")
 
     def test_a_failed_save(self):
@@ -455,7 +454,7 @@ class Closing(Case):
     def test_traces(self):
         program = "say('a'); send(O + '/traces/ingest', {'id': os.getpid()})"
         self.go(program, "--strict", "--max-spend", 1, bought=1)
-        self.assertEqual((run_rig.counts(self.err), vendor.seen[-1].path), ((0, 1), "/v1/traces/ingest"))
+        self.assertEqual((last_counts(self.err), vendor.seen[-1].path), ((0, 1), "/v1/traces/ingest"))
         vendor.seen.clear()
         self.go(program, "--replay-only")
         self.assertEqual(vendor.seen, [])
@@ -467,7 +466,7 @@ class Closing(Case):
         self.go("", "--retry-parked", "--yes", bought=1)
         self.assertRegex(self.err, r"0 replayed, \$0.00 saved; 1 bought, .*at risk; 1 bought again\n$")
         self.go("say('lost')")
-        self.assertEqual(run_rig.counts(self.err), (1, 0))
+        self.assertEqual(last_counts(self.err), (1, 0))
 
     def test_another_directory(self):
         def run_after(steps, bought=0):
@@ -499,7 +498,7 @@ class Closing(Case):
 
 if __name__ == "__main__":
     vendor, other = Vendor(), Vendor()
-    with run_rig.Rig(vendor) as site:
+    with run_rig.RunRig(vendor) as site:
         # It has the vendors, and saves each start that of an instance.
-        site.run("holder", "sh", "-c", "echo; cat", keys=KEYS).stdout.readline()
+        site.start_run("holder", "sh", "-c", "echo; cat", keys=KEYS).stdout.readline()
         unittest.main(warnings="ignore")

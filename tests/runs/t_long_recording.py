@@ -6,6 +6,7 @@ import threading
 import unittest
 
 from harness import run_rig
+from harness.account import finish_both, last_counts
 from harness.testcase import TestCase
 from mocks.server import Scripted
 
@@ -22,12 +23,12 @@ print(urllib.request.urlopen(urllib.request.Request(os.environ["VENDOR"] + "/v1/
 class Large(TestCase):
     def test_a_long_recording_is_transcribed_once(self):
         for expected in (0, 1), (1, 0):
-            out, err = run_rig.finish(
-                site.run("long", sys.executable, "-c", PROGRAM, keys=(), ELEVENLABS_API_KEY="made-up")
+            out, err = finish_both(
+                site.start_run("long", sys.executable, "-c", PROGRAM, keys=(), ELEVENLABS_API_KEY="made-up")
             )
             digest, response = out.splitlines()
             self.assertIn(digest, response)
-            self.assertEqual(run_rig.counts(err), expected)
+            self.assertEqual(last_counts(err), expected)
         self.assertEqual([request.method for request in vendor.seen].count("POST"), 1)
 
 
@@ -36,6 +37,6 @@ if __name__ == "__main__":
         lambda r: (200, {"Content-Type": "application/json"}, {"text": hashlib.sha256(r.body).hexdigest()})
     )
     vendor.gate = threading.Event()
-    with run_rig.Rig(vendor) as site:
+    with run_rig.RunRig(vendor) as site:
         site.settings.write_text(f'provider elevenlabs {{ base = "{vendor.url}/v1" }}')
         unittest.main(warnings="ignore")

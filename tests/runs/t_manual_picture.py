@@ -5,7 +5,8 @@ import sys
 import textwrap
 
 from harness import installation, processes, testcase
-from harness.run_rig import Rig, finish
+from harness.account import finish
+from harness.run_rig import RunRig
 
 PICTURE = installation.SOURCES / "doc/run.svg"
 RUN = "payonce run nightly --real-money -- python3 evaluate.py"
@@ -44,7 +45,7 @@ def record(rig):
     read_until("was killed")
     rig.vendor.gate.set()
     enter(RUN)
-    return lines + finish(shell)[0].splitlines()
+    return lines + finish(shell).splitlines()
 
 
 def draw(lines):
@@ -67,7 +68,7 @@ def draw(lines):
 
 if __name__ == "__main__":
     testcase.fail_after(120, "a line of the picture never came")
-    with Rig() as rig:
+    with RunRig() as rig:
         picture = draw(record(rig))
         assert [len(rig.vendor.charges[f"tag{n}"]) for n in range(1, 7)] == [1] * 6, rig.vendor.charges
     if sys.argv[1:] == ["--draw"]:

@@ -13,6 +13,7 @@ import unittest
 import wave
 
 from harness import run_rig
+from harness.account import finish, finish_both
 from harness.history import tag_in
 from harness.testcase import TestCase
 from mocks.server import Handler, Server
@@ -141,7 +142,7 @@ class Case(TestCase):
         sheet, self.out = site.top / f"{self.id()}.jsonl", site.top / f"{self.id()}.{model}"
         sheet.write_text("".join(json.dumps({"name": name} | row) + "\n" for name, row in rows.items()))
         self.said = "".join(
-            run_rig.finish(
+            finish_both(
                 site.payonce(
                     "batch", provider, sheet, "--out", self.out, "--real-money", "--model", model, "--yes", *more
                 ),
@@ -194,13 +195,13 @@ class Links(Case):
             self.assertNotIn("--retry-parked", self.said)
         for step in "show", "succeeded":
             (command,) = re.findall(rf"(?m)^ +\S*payonce (.*\b{step} .*)$", self.said)
-            self.said, _ = run_rig.finish(site.payonce(*shlex.split(command)))
+            self.said, _ = finish_both(site.payonce(*shlex.split(command)))
         self.batch("gemini_interactions", OMNI, {"tag10": video("tag10 bucket", store=False)}, status=1)
         self.assertIn("was not downloaded", self.rows["tag10"]["error"])
         self.assertNotIn("run this command where", self.said)
         (command,) = re.findall(r"(?m)^ +\S*payonce (.*\bshow .*)$", self.said)
         for _ in range(2):
-            self.assertIn("gs://clips/tag10.mp4", run_rig.finish(site.payonce(*shlex.split(command)))[0])
+            self.assertIn("gs://clips/tag10.mp4", finish(site.payonce(*shlex.split(command))))
 
     def test_the_bucket_that_was_asked_for(self):
         rows = {tag: video(f"{tag} bucket", store=tag == "tag13") for tag in ("tag12", "tag13")}
@@ -222,14 +223,14 @@ class Links(Case):
             tag = f"tag{number}"
             unready[tag] = 2
             for _ in range(2):
-                out, _ = run_rig.finish(site.run(how, python, "-c", PROGRAM, tag, how))
+                out, _ = finish_both(site.start_run(how, python, "-c", PROGRAM, tag, how))
                 self.assertEqual((how, out, charges[tag]), (how, f"the clip of {tag}\n", 1))
                 deleted.add(tag)
 
     def test_other_files_stay_closed_outside_a_run(self):
         outside = 'GOOGLE_GEMINI_BASE_URL=${PAYONCE_RUN_URL%/run/*}/gemini exec "$@"'
-        out, _ = run_rig.finish(
-            site.run(
+        out, _ = finish_both(
+            site.start_run(
                 "closed",
                 "sh",
                 "-c",
@@ -356,7 +357,7 @@ class Prices(Case):
                 },
                 {"type": "message_stop"},
             ]
-            out, err = run_rig.finish(site.run(tag, sys.executable, "-c", STREAM, tag))
+            out, err = finish_both(site.start_run(tag, sys.executable, "-c", STREAM, tag))
             self.assertEqual([json.loads(line[6:]) for line in out.splitlines() if line[:5] == "data:"], replies[tag])
             self.assertIn(f"${spent} spent", err)
 
@@ -367,7 +368,7 @@ links, polls, replies, deleted = {}, {}, {}, set()
 
 if __name__ == "__main__":
     vendor = Server(Vendor).start()
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         site.environment |= {
             "GOOGLE_GEMINI_BASE_URL": vendor.url,
             "OPENAI_BASE_URL": f"{vendor.url}/v1",

@@ -6,6 +6,7 @@ import re
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase
 from mocks.vector_store_vendor import FUNCTIONS, VectorStoreVendor
 
@@ -26,13 +27,13 @@ class Base(TestCase):
         return site.payonce("run", self.tag, "--real-money", *more, "--", "sh", path, keys=KEYS, **variables)
 
     def script(self, text, status=0, more=(), **variables):
-        return run_rig.finish(self.start(text, more, **variables), status)
+        return finish_both(self.start(text, more, **variables), status)
 
     def assert_goes_on(self, err, option, bought):
         """The advised command buys so many calls, and its repetition none."""
         expected = len(self.charges) + bought
         for _ in range(2):
-            again = run_rig.finish(site.start("sh", "-c", run_rig.advised(err, option), keys=KEYS))[1]
+            again = finish_both(site.start("sh", "-c", run_rig.advised(err, option), keys=KEYS))[1]
             self.assertEqual(len(self.charges), expected, again)
             self.assertNotIn("--redo", again)
 
@@ -91,10 +92,8 @@ class Stale(Base):
 
     def test_a_purged_turn_is_still_in_its_conversation(self):
         self.script(talk("ab"))
-        tasks = run_rig.finish(site.payonce("list", "--json", "--job", self.tag))[0].splitlines()
-        run_rig.finish(
-            site.payonce("purge", "--task", max(json.loads(task)["id"] for task in tasks), "--state", site.state)
-        )
+        tasks = finish(site.payonce("list", "--json", "--job", self.tag)).splitlines()
+        finish(site.payonce("purge", "--task", max(json.loads(task)["id"] for task in tasks), "--state", site.state))
         self.assert_goes_on(self.assert_stops(talk("ac")), "--redo", 2)
 
     def test_a_program_that_keeps_the_id_continues(self):
@@ -110,9 +109,7 @@ class Stale(Base):
             self.script(second)[1],
         )
         self.assertIn("--redo takes", self.script(first, 2, ["--redo", f"{found[1]},"])[1])
-        self.assertEqual(
-            run_rig.counts(self.script(first + second, more=["--redo", ",".join(found.groups())])[1]), (0, 2)
-        )
+        self.assertEqual(last_counts(self.script(first + second, more=["--redo", ",".join(found.groups())])[1]), (0, 2))
 
     def test_no_replay_names_no_difference(self):
         sample = """post $O/responses "{'model': 'gpt-4o-mini', 'input': 'TAG'}" """
@@ -151,7 +148,7 @@ class Jobs(Base):
         process = self.start(self.BATCH % "c" + "curl -s $VENDOR/pause/TAG")
         self.assertIn(self.charges[1], next(line for line in process.stderr if "another vendor batch" in line))
         shop.gate.set()
-        run_rig.finish(process)
+        finish(process)
 
     def test_a_miss_under_another_key_proves_nothing(self):
         state = "--state", site.top / "keys"
@@ -244,11 +241,11 @@ class Paths(Base):
             )
         )
         out, err = self.script(text, more=["--max-spend", "0"])
-        self.assertEqual((out.count("200 secret-"), run_rig.counts(err)), (5, (0, 0)))
+        self.assertEqual((out.count("200 secret-"), last_counts(err)), (5, (0, 0)))
 
 
 if __name__ == "__main__":
-    with run_rig.Rig(VectorStoreVendor()) as site:
+    with run_rig.RunRig(VectorStoreVendor()) as site:
         shop = site.vendor
         site.environment |= shop.variables()
         site.gateway()

@@ -9,6 +9,7 @@ import signal
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase, need
 from mocks.object_vendor import ObjectVendor
 
@@ -41,19 +42,19 @@ class Base(TestCase):
     def script(self, text, status=0, more=()):
         path = site.top / f"{self.tag}.sh"
         path.write_text(SEND + text.replace("TAG", self.tag))
-        return run_rig.finish(self.start("sh", path, more=more), status)
+        return finish_both(self.start("sh", path, more=more), status)
 
     def paste(self, err, option, status=0):
-        return run_rig.finish(site.start("sh", "-c", run_rig.advised(err, option), keys=KEYS), status)
+        return finish_both(site.start("sh", "-c", run_rig.advised(err, option), keys=KEYS), status)
 
 
 class Sdks(Base):
     def flow(self, name, steps, charges=1):
         command = os.environ["PAYONCE_SDK_PYTHON"], site.top / "own_jobs.py", name, self.tag
-        outputs = [run_rig.finish(self.start(*command, str(step)), KILLED)[0] for step in range(1, steps + 1)]
-        whole, err = run_rig.finish(self.start(*command))
+        outputs = [finish(self.start(*command, str(step)), KILLED) for step in range(1, steps + 1)]
+        whole, err = finish_both(self.start(*command))
         self.assertEqual(outputs, ["".join(whole.splitlines(True)[:n]) for n in range(1, steps + 1)])
-        self.assertEqual((len(self.charges), run_rig.counts(err)), (charges, (charges, 0)), err)
+        self.assertEqual((len(self.charges), last_counts(err)), (charges, (charges, 0)), err)
         self.assertNotIn("deleted or", err)
 
     def test_a_batch_at_openai(self):
@@ -78,7 +79,7 @@ class Sdks(Base):
         processes.wait(lambda: self.tag in shop.reached, "the create")
         run_rig.kill(first)
         shop.gate.set()
-        self.assertEqual(run_rig.finish(self.start(*command))[0].split()[0], *self.charges)
+        self.assertEqual(finish(self.start(*command)).split()[0], *self.charges)
 
 
 class Posts(Base):
@@ -117,7 +118,7 @@ class Posts(Base):
             err,
             r"POST to /v1/batches has no known price.*\n.*1 bought.*1 without a price; the amounts are incomplete\n$",
         )
-        self.assertEqual(run_rig.counts(self.script(self.CREATE, more=["--max-spend", "0"])[1]), (1, 0))
+        self.assertEqual(last_counts(self.script(self.CREATE, more=["--max-spend", "0"])[1]), (1, 0))
 
     def test_a_limit_needs_an_amount(self):
         out, err = self.script(self.CREATE * 2, 3, ["--max-spend", "1.50"])
@@ -127,7 +128,7 @@ class Posts(Base):
         self.paste(err, "--price", 2)
         err = err.replace("=USD", "=0.75")
         self.assertRegex(self.paste(err, "--price")[1], r"2 bought, \$1.50 spent")
-        self.assertEqual(run_rig.counts(self.paste(err, "--price")[1]), (2, 0))
+        self.assertEqual(last_counts(self.paste(err, "--price")[1]), (2, 0))
         out, err = self.script(self.CREATE * 3, 3, ["--price", "/v1=0", "--price=/v1/batches=0.01"])
         self.assertEqual((out.split()[-1], len(self.charges)), ("402", 2))
         self.assertIn("1 over the limit", err)
@@ -143,7 +144,7 @@ class Posts(Base):
             send POST /empty --json '["TAG"]'; send POST /things/empty"""
         for counts in (0, 5), (5, 0):
             out, err = self.script(text)
-            self.assertEqual((out, run_rig.counts(err), len(self.charges)), ("204\n" * 5, counts, 4))
+            self.assertEqual((out, last_counts(err), len(self.charges)), ("204\n" * 5, counts, 4))
 
     def test_a_refusal_is_sent_again(self):
         self.errors.extend([(400, "invalid_request_error"), (429, "rate_limit"), (422, "invalid")])
@@ -162,7 +163,7 @@ class Live(Base):
             send PATCH /things/1 -d TAG"""
         first, again = (self.script(text, more=["--limit", "0"]) for _ in range(2))
         self.assertNotEqual(first[0], again[0])
-        self.assertEqual(run_rig.counts(again[1]), (0, 0))
+        self.assertEqual(last_counts(again[1]), (0, 0))
         secret = first[0].split()[1].encode()
         for path in site.state.rglob("*"):
             if path.is_file() and "pg_" not in path.name:
@@ -188,7 +189,7 @@ class Live(Base):
             ["run", self.tag, "--real-money", "--", "sh", "-c", f"{curl}{url}/openai/v1/batches"],
             ["run", self.tag, "--real-money", "--", "sh", "-c", curl + "$OPENAI_BASE_URL/../x"],
         ):
-            out = run_rig.finish(site.payonce(*words, keys=KEYS))[0]
+            out = finish(site.payonce(*words, keys=KEYS))
             self.assertEqual(json.loads(out)["error"]["code"], "no_such_path", words)
         self.assertEqual([line for line in shop.seen[before:] if line.startswith("POST")], [])
 
@@ -243,7 +244,7 @@ class Objects(Base):
 
 if __name__ == "__main__":
     need(os.environ.get("PAYONCE_SDK_PYTHON"), "PAYONCE_SDK_PYTHON is not set")
-    with run_rig.Rig(ObjectVendor()) as site:
+    with run_rig.RunRig(ObjectVendor()) as site:
         shop = site.vendor
         shutil.copy(run_rig.TEST_DIR / "own_jobs.py", site.top)
         site.gateway()

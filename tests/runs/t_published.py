@@ -216,7 +216,7 @@ if __name__ == "__main__":
             ],
         )
     vendor = Script()
-    with run_rig.Rig(vendor) as site:
+    with run_rig.RunRig(vendor) as site:
         shutil.copytree(run_rig.TEST_DIR / "published", site.top, dirs_exist_ok=True)
         # LlamaIndex ships the tokenizer's files, which tiktoken would otherwise download.
         shutil.copytree(

@@ -5,6 +5,7 @@ import threading
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both
 from harness.testcase import TestCase
 from mocks.server import Scripted
 
@@ -75,36 +76,36 @@ class Queued(TestCase):
         return next(line for line in container.stderr if "the container ends" in line)
 
     def test_they_are_counted_and_collected(self):
-        self.assertRegex(run_rig.finish(self.start())[1], r"(?s)2 queued jobs may still be bought after.*; 2 queued")
+        self.assertRegex(finish_both(self.start())[1], r"(?s)2 queued jobs may still be bought after.*; 2 queued")
         self.assert_ends_with(3)
 
     def test_the_command_cancels_only_them(self):
-        command = run_rig.advised(run_rig.finish(self.start())[1], "cancel")
-        run_rig.finish(site.start("sh", "-c", command, keys=()))
+        command = run_rig.advised(finish_both(self.start())[1], "cancel")
+        finish(site.start("sh", "-c", command, keys=()))
         self.assertRegex("".join(site.start("sh", "-c", command, keys=()).communicate()), "(?i)canceled|ended")
         self.assert_ends_with(1)
 
     def test_after_a_signal_they_wait_for_the_next_start(self):
         process = self.start(then="exec sleep 600")
         process.terminate()
-        self.assertIn("2 queued jobs may still be bought at the run's next start", run_rig.finish(process, 143)[1])
+        self.assertIn("2 queued jobs may still be bought at the run's next start", finish_both(process, 143)[1])
         self.assert_ends_with(1)
-        run_rig.finish(site.run("clips", "true", more=["--state", self.id()], keys=["FAL_KEY"]))
+        finish(site.start_run("clips", "true", more=["--state", self.id()], keys=["FAL_KEY"]))
         self.assert_ends_with(3)
 
     def test_stop_leaves_the_jobs_of_another_run_alone(self):
-        run_rig.finish(self.start())
-        other = site.run("other", "true", more=["--state", self.id(), "--stop"], keys=())
+        finish(self.start())
+        other = site.start_run("other", "true", more=["--state", self.id(), "--stop"], keys=())
         self.assertTrue(any("to stop" in line for line in other.stderr))
         self.assert_ends_with(3)
-        run_rig.finish(other)
+        finish(other)
 
     @needs_root
     def test_a_container_waits_until_they_end_or_meet_the_limit(self):
         container = self.start(limit=13, is_contained=True)
         self.assertRegex(self.waiting_line(container), "1 accepted job and 2 queued jobs.*are bought meanwhile")
         vendor.gate.set()
-        self.assertRegex(run_rig.finish(container)[1], r"2 bought, \$12.00 spent; 1 queued")
+        self.assertRegex(finish_both(container)[1], r"2 bought, \$12.00 spent; 1 queued")
         self.assert_ends_with(2)
 
     @needs_root
@@ -119,11 +120,11 @@ class Queued(TestCase):
 
     @needs_root
     def test_a_container_with_stop_does_not_wait(self):
-        self.assertIn("at the run's next start", run_rig.finish(self.start("--stop", is_contained=True))[1])
+        self.assertIn("at the run's next start", finish_both(self.start("--stop", is_contained=True))[1])
         self.assertEqual(vendor.charges, 1)
 
 
 if __name__ == "__main__":
     vendor = Vendor()
-    with run_rig.Rig(vendor) as site:
+    with run_rig.RunRig(vendor) as site:
         unittest.main(warnings="ignore")

@@ -10,6 +10,7 @@ import threading
 import unittest
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both
 from harness.testcase import TestCase
 
 KEYS = ["OPENAI_API_KEY"]
@@ -32,7 +33,7 @@ class HeldErrors(list):
 
 
 def rebuy(*words, status=0):
-    return run_rig.finish(site.payonce("rebuy", *words), status)[0]
+    return finish(site.payonce("rebuy", *words), status)
 
 
 def count_parked():
@@ -80,7 +81,7 @@ class Decision(TestCase):
         for n, status in (1, 0), (2, 1):
             self.errors.append((0, ""))
             (site.top / "rows.csv").write_text(f"prompt\n{self.tag} row {n}\n")
-            run_rig.finish(
+            finish(
                 site.payonce(
                     "batch",
                     "openai_chat",
@@ -103,7 +104,7 @@ class Decision(TestCase):
             )
         self.tag = next(tags)
         site.vendor.errors[self.tag].append((500, "server_error"))
-        self.assertRegex(run_rig.finish(site.start(*self.command(), keys=KEYS))[1], r"of today's \$0.0016 are used")
+        self.assertRegex(finish_both(site.start(*self.command(), keys=KEYS))[1], r"of today's \$0.0016 are used")
 
     def test_only_a_typed_reply_is_stored(self):
         self.errors.append((500, "server_error"))
@@ -119,7 +120,7 @@ class Decision(TestCase):
 
     def test_who_is_not_asked(self):
         screens = [
-            run_rig.finish(site.start(*self.command(), keys=KEYS))[1],
+            finish_both(site.start(*self.command(), keys=KEYS))[1],
             self.at_terminal(self.command(), "", "set -m; %s & wait"),
             self.at_terminal(self.command("--rebuy-below", "0.1"), ""),
         ]
@@ -135,14 +136,14 @@ class Decision(TestCase):
 
     def test_a_canceled_runs_parked_call_is_bought_on_request(self):
         self.errors.append((500, "server_error"))
-        run_rig.finish(site.start(*self.command(), keys=KEYS))
-        parked = json.loads(run_rig.finish(site.payonce("parked", "--json"))[0])
-        run_rig.finish(site.payonce("cancel", "--job", str(parked["job_id"])), 1)
-        _, err = run_rig.finish(site.start(*self.command("--retry-parked"), keys=KEYS), 1)
+        finish(site.start(*self.command(), keys=KEYS))
+        parked = json.loads(finish(site.payonce("parked", "--json")))
+        finish(site.payonce("cancel", "--job", str(parked["job_id"])), 1)
+        _, err = finish_both(site.start(*self.command("--retry-parked"), keys=KEYS), 1)
         self.assertIn("possibly billed already", err)
         self.assertEqual(len(self.charges), 1)
         for _ in range(2):
-            out, _ = run_rig.finish(site.start(*self.command("--retry-parked", "--yes"), keys=KEYS))
+            out, _ = finish_both(site.start(*self.command("--retry-parked", "--yes"), keys=KEYS))
             self.assertIn("200 gen", out)
         self.assertEqual(len(self.charges), 2)
 
@@ -176,13 +177,13 @@ class Outage(TestCase):
         errors.release.set()
         processes.wait(lambda: count_parked() == parked + count, "the tasks to park")
         processes.thaw(gateway)
-        out, _ = run_rig.finish(process)
+        out, _ = finish_both(process)
         self.assertEqual((out.count("424"), len(site.vendor.charges[tag])), (count, count))
         self.assertNotIn("too large", (site.state / "log/payonced.log").read_text())
 
 
 if __name__ == "__main__":
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         shutil.copy(run_rig.TEST_DIR / "caller.py", site.top)
         quick = site.top / "quick.conf"
         quick.write_text("provider openai_chat { find { url = {} } }\n")

@@ -7,6 +7,7 @@ import threading
 import unittest
 
 from harness import run_rig
+from harness.account import finish, finish_both
 from harness.testcase import TestCase
 from mocks.server import Scripted
 
@@ -151,8 +152,8 @@ class Recalled(TestCase):
     def go(self, program, *words, status=0, more=(), bought=None):
         before = vendor.charges
         (site.top / "program.py").write_text(program)
-        out, self.err = run_rig.finish(
-            site.run(self.id(), "python3", "program.py", *words, more=more, keys=KEYS), status
+        out, self.err = finish_both(
+            site.start_run(self.id(), "python3", "program.py", *words, more=more, keys=KEYS), status
         )
         self.assertEqual(vendor.charges - before, bought or 0, self.err)
         return out
@@ -169,7 +170,7 @@ class Recalled(TestCase):
         self.assertIn("which buys 3 calls", self.err)
         expected = vendor.charges + 6
         for _ in range(2):
-            run_rig.finish(site.start("sh", "-c", run_rig.advised(self.err, "--redo"), keys=KEYS))
+            finish(site.start("sh", "-c", run_rig.advised(self.err, "--redo"), keys=KEYS))
             self.assertEqual(vendor.charges, expected)
 
     def test_uploads_that_have_expired(self):
@@ -222,5 +223,5 @@ class Recalled(TestCase):
 
 if __name__ == "__main__":
     vendor = Vendor()
-    with run_rig.Rig(vendor) as site:
+    with run_rig.RunRig(vendor) as site:
         unittest.main(warnings="ignore")

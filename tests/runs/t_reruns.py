@@ -17,6 +17,7 @@ import urllib.parse
 import urllib.request
 
 from harness import processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase, need
 from mocks.billing_vendor import BillingHandler
 
@@ -98,12 +99,12 @@ class Reruns(TestCase):
                     self.assertIn(",".join(answers[:-1]), vendor.jobs[answers[-1].split()[1]]["request"])
 
     def rerun(self, name, command):
-        first = site.run(name, *command, CONTENT="old")
+        first = site.start_run(name, *command, CONTENT="old")
         self.await_pauses(first)
         run_rig.kill(first)
-        second = site.run(name, *command, CONTENT="new")
+        second = site.start_run(name, *command, CONTENT="new")
         vendor.gate.set()
-        return run_rig.finish(second)
+        return finish_both(second)
 
     def test_node(self):
         words = self.begin(NODE | NODE_DRIFT)
@@ -113,7 +114,7 @@ class Reruns(TestCase):
         self.check("node", results, NODE, NODE_DRIFT)
         self.assertTrue(results["fal_changed_file"][0].endswith(" new"))
         self.assertEqual(results["samples"], vendor.charges[self.tags["samples"]])
-        self.assertGreater(run_rig.counts(err)[0], 50)
+        self.assertGreater(last_counts(err)[0], 50)
         page = self.page("node")
         for text in (
             "Run node",
@@ -159,7 +160,7 @@ class Reruns(TestCase):
         run_rig.kill(first)
         second = site.start(*command, keys=())
         vendor.gate.set()
-        self.check("bullmq", json.loads(run_rig.finish(second)[0]), BULLMQ)
+        self.check("bullmq", json.loads(finish(second)), BULLMQ)
 
     def celery(self, app, processes_count, **variables):
         worker = site.start(
@@ -199,7 +200,7 @@ class Reruns(TestCase):
         words = [word.partition("=")[2] + " held" for word in self.begin(["bullmq", "celery"])]
         node = site.start("node", site.top / "bullmq-job.mjs", words[0], keys=())
         worker = self.celery("celery_job", 1)
-        run_rig.finish(site.start(python, site.top / "celery_job.py", words[1], keys=()))
+        finish(site.start(python, site.top / "celery_job.py", words[1], keys=()))
         self.await_pauses(worker)
         run_rig.kill(node)
         self.kill_pool(worker)
@@ -213,7 +214,7 @@ class Reruns(TestCase):
         charges = vendor.charges["tag0"]
         self.addCleanup(vendor.gate.set)
         for kills in range(10):
-            agent = site.run("agent", "node", site.top / "agent.mjs")
+            agent = site.start_run("agent", "node", site.top / "agent.mjs")
             for turn in range(kills):
                 self.assertIn(agent.stdout.readline(), ["a\n", "b\n"])
                 if turn == kills - 1 and kills % 2:
@@ -227,10 +228,10 @@ class Reruns(TestCase):
             run_rig.kill(agent)
             vendor.gate.set()
             self.assertEqual(len(charges), kills + 1)
-        agent = site.run("agent", "node", site.top / "agent.mjs")
+        agent = site.start_run("agent", "node", site.top / "agent.mjs")
         print("\n" * 12, file=agent.stdin, flush=True)
-        out, err = run_rig.finish(agent)
-        self.assertEqual((len(out.split()), run_rig.counts(err), len(charges)), (12, (10, 2), 12))
+        out, err = finish_both(agent)
+        self.assertEqual((len(out.split()), last_counts(err), len(charges)), (12, (10, 2), 12))
         print("llama    12 turns, 10 kills  12 charges")
 
 
@@ -242,7 +243,7 @@ if __name__ == "__main__":
     need((modules / "bullmq").is_dir(), "NODE_PATH has no BullMQ; see .ci/install")
     for program in "redis-server", "llama-server":
         need(shutil.which(program), f"{program} is not installed")
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         vendor = site.vendor
         vendor.RequestHandlerClass = LlamaHandler
         for path in [

@@ -5,6 +5,7 @@ import shutil
 import unittest
 
 from harness import run_rig
+from harness.account import finish_both, last_counts
 from harness.testcase import TestCase, need
 
 SAMPLES = """
@@ -37,9 +38,9 @@ print(client.interactions.create(model="gemini-2.5-flash", input="tag5").id)"""
 class Sdks(TestCase):
     def twice(self, calls, *command, **options):
         outputs = [
-            run_rig.finish(site.payonce("run", self.id(), "--real-money", "--", *command, **options)) for _ in range(2)
+            finish_both(site.payonce("run", self.id(), "--real-money", "--", *command, **options)) for _ in range(2)
         ]
-        self.assertEqual([run_rig.counts(err) for _, err in outputs], [(0, calls), (calls, 0)], outputs)
+        self.assertEqual([last_counts(err) for _, err in outputs], [(0, calls), (calls, 0)], outputs)
         self.assertEqual(outputs[0][0], outputs[1][0])
         return outputs[0][0].splitlines()
 
@@ -67,12 +68,12 @@ class Sdks(TestCase):
     def test_geminis_uploads_and_interactions(self):
         self.twice(2, python, "-c", GEMINI, 100000, "text/plain", keys=["GEMINI_API_KEY"])
         for size, kind in (100001, "text/plain"), (100000, "text/csv"), (9 << 20, "text/plain"):
-            err = run_rig.finish(
+            err = finish_both(
                 site.payonce(
                     "run", self.id(), "--real-money", "--", python, "-c", GEMINI, size, kind, keys=["GEMINI_API_KEY"]
                 )
             )[1]
-            self.assertEqual(run_rig.counts(err), (1, 1))
+            self.assertEqual(last_counts(err), (1, 1))
 
 
 python, modules = os.environ.get("PAYONCE_SDK_PYTHON"), os.environ.get("NODE_PATH")
@@ -80,6 +81,6 @@ python, modules = os.environ.get("PAYONCE_SDK_PYTHON"), os.environ.get("NODE_PAT
 
 if __name__ == "__main__":
     need(python and modules and shutil.which("node"), "the SDKs of .ci/install are not installed")
-    with run_rig.Rig() as site:
+    with run_rig.RunRig() as site:
         (site.top / "node_modules").symlink_to(modules)
         unittest.main(warnings="ignore")

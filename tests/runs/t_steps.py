@@ -10,6 +10,7 @@ import threading
 import unittest
 
 from harness import installation, processes, run_rig
+from harness.account import finish, finish_both, last_counts
 from harness.testcase import TestCase, need
 from mocks.server import Scripted
 
@@ -117,14 +118,14 @@ class Table(TestCase):
 
 class Steps(TestCase):
     def start(self, program, status=0, keys=KEYS, **options):
-        return run_rig.finish(site.run(self.id(), sys.executable, "-c", SEND + program, keys=keys, **options), status)[
-            1
-        ]
+        return finish_both(
+            site.start_run(self.id(), sys.executable, "-c", SEND + program, keys=keys, **options), status
+        )[1]
 
     def paste_twice(self, err, option):
         """The program's text spans lines."""
         command = re.search(rf"(?ms)^    (\S*bin/payonce run [^\n]*{option}.*?)\n(?:payonce: |  To )", err)[1]
-        return [run_rig.finish(site.start("sh", "-c", command, keys=KEYS))[1] for _ in range(2)]
+        return [finish_both(site.start("sh", "-c", command, keys=KEYS))[1] for _ in range(2)]
 
     def test_a_body_above_the_limit_names_keep(self):
         huge = 'send(fal, b"{}", **({} if os.path.exists("sent") else {"Content-Length": str(2001 << 20)}))'
@@ -145,10 +146,10 @@ class Steps(TestCase):
         program = 'send(fal, b"{}")'
         self.start(program)
         processes.wait(lambda: not site.keepers(), "the job to be collected")
-        task = json.loads(run_rig.finish(site.payonce("list", "--json", "--job", self.id()))[0])["id"]
-        run_rig.finish(site.payonce("purge", "--task", task, "--state", site.state))
+        task = json.loads(finish(site.payonce("list", "--json", "--job", self.id())))["id"]
+        finish(site.payonce("purge", "--task", task, "--state", site.state))
         first, second = self.paste_twice(self.start(program, 1), f"--redo {task}")
-        self.assertEqual((run_rig.counts(first), run_rig.counts(second)), ((0, 1), (1, 0)))
+        self.assertEqual((last_counts(first), last_counts(second)), ((0, 1), (1, 0)))
 
     def test_a_full_temporary_directory_costs_no_protection(self):
         (site.top / "tmp").mkdir()
@@ -156,7 +157,7 @@ class Steps(TestCase):
         processes.wait(lambda: not site.keepers(), "the job to be collected")
         with small_disk(site.top / "tmp") as full:
             (full / "filler").write_bytes(bytes(1 << 20))
-            self.assertEqual(run_rig.counts(self.start('send(fal, b"{}")', TMPDIR=full)), (1, 0))
+            self.assertEqual(last_counts(self.start('send(fal, b"{}")', TMPDIR=full)), (1, 0))
             self.assertEqual([path.name for path in full.iterdir()], ["filler"])
 
     def test_a_download_is_copied_only_if_there_is_room(self):
@@ -182,9 +183,7 @@ send(fal, b'{{"image": "%s"}}' % (b"a" * 300000))"""
             err = self.start(wait, 1)
         self.assertRegex(err, "download: [^\n]*No space left on device")
         self.assertRegex(err, r"1 because its disk is full\n  Free some space")
-        run_rig.finish(
-            site.start("sh", "-c", re.search(r"(?m)^    (.*payonce.* doctor)$", err)[1] + " | grep -q .", keys=())
-        )
+        finish(site.start("sh", "-c", re.search(r"(?m)^    (.*payonce.* doctor)$", err)[1] + " | grep -q .", keys=()))
 
 
 if __name__ == "__main__":
@@ -193,7 +192,7 @@ if __name__ == "__main__":
         os.execvp("unshare", ["unshare", "-m", "env", "PAYONCE_MOUNTS=own", sys.executable, "-B", *sys.argv])
     vendor, mounts = Scripted(respond), []
     vendor.gate, vendor.sizes, vendor.has_forgotten = threading.Event(), [], False
-    with run_rig.Rig(vendor) as site:
+    with run_rig.RunRig(vendor) as site:
         try:
             unittest.main(warnings="ignore")
         finally:

@@ -6,7 +6,7 @@ import threading
 import unittest
 
 from harness import processes, run_rig
-from harness.account import copy_programs
+from harness.account import copy_programs, finish_both, last_counts
 from harness.testcase import TestCase, build_release
 from mocks.server import Scripted
 
@@ -71,7 +71,7 @@ class Unchanged(TestCase):
     maxDiff = None
 
     def post(self, requests, *more, programs="bin", **variables):
-        return run_rig.finish(
+        return finish_both(
             site.start(
                 site.top / programs / "payonce",
                 "run",
@@ -145,9 +145,9 @@ class Unchanged(TestCase):
             ("--protect", host.url),
         )
         self.post([speak(), *(speak(**{name: "a"}) for name in names)], *protect)
-        self.assertEqual(run_rig.counts(self.post([speak(**{name: "b"}) for name in names], *protect)[1]), (0, 5))
+        self.assertEqual(last_counts(self.post([speak(**{name: "b"}) for name in names], *protect)[1]), (0, 5))
         self.assertEqual(
-            run_rig.counts(self.post([speak("b", Trace="1", **{name: "a"}) for name in names], *protect)[1]), (5, 0)
+            last_counts(self.post([speak("b", Trace="1", **{name: "a"}) for name in names], *protect)[1]), (5, 0)
         )
 
     def test_what_the_last_release_has_recorded(self):
@@ -168,7 +168,7 @@ class Unchanged(TestCase):
         point_to_loopback(copy_programs(site.top / "old", build, build.parent))
         more = "--protect", host.url, "--ignore-signatures"
         first, err = self.post(requests(1), *more, programs="old", PAYONCE_PG_BIN=None)
-        self.assertEqual(run_rig.counts(err), (0, 7))
+        self.assertEqual(last_counts(err), (0, 7))
         processes.wait(lambda: not site.keepers(), "the old instance to stop")
         before = len(posts())
         self.assertEqual((self.post(requests(2), *more)[0], len(posts())), (first, before))
@@ -177,6 +177,6 @@ class Unchanged(TestCase):
 if __name__ == "__main__":
     vendor, host = Scripted(answer), Scripted(answer)
     vendor.gate = threading.Event()
-    with run_rig.Rig(vendor) as site:
+    with run_rig.RunRig(vendor) as site:
         files = point_to_loopback(site.top / "bin")
         unittest.main(warnings="ignore")

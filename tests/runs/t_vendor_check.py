@@ -12,7 +12,7 @@ import unittest
 import urllib.parse
 
 from harness import processes
-from harness.run_rig import KEYS, Rig
+from harness.run_rig import KEYS, RunRig
 from harness.testcase import TestCase
 from mocks.batch_apis import Batches
 from mocks.server import Handler, Server
@@ -153,7 +153,7 @@ class Vendors(Server):
 
 class VendorCheck(TestCase):
     def setUp(self):
-        self.rig, self.vendor = Rig(), Vendors().start()
+        self.rig, self.vendor = RunRig(), Vendors().start()
         self.addCleanup(self.rig.close)
         self.addCleanup(self.await_instances)
         shutil.copy("payonce-vendor-check", self.rig.top / "bin")

@@ -8,7 +8,8 @@ import sys
 import unittest
 import urllib.request
 
-from harness import offline, run_rig, testcase
+from harness import offline, testcase
+from harness.account import last_counts
 from harness.testcase import TestCase
 
 OWN_KEY = "made-up:key-of-the-program"
@@ -67,7 +68,7 @@ class Runs(TestCase):
         before = charges()
         for counts, key in ((0, 2), {"FAL_KEY": OWN_KEY}), ((2, 0), {}):
             out, err = run("sdk", "node", "-e", FAL_SDK, "fox", "direct", "upload", PAYONCE_KEY=box.key, **key)
-            self.assertEqual((out, run_rig.counts(err)), (["image/png", "image/png", "http:"], counts), err)
+            self.assertEqual((out, last_counts(err)), (["image/png", "image/png", "http:"], counts), err)
             self.assertNotIn("warning", err)
         self.assertEqual(charges(), before + 2)
 
@@ -79,7 +80,7 @@ class Runs(TestCase):
     def test_a_key_in_the_program_is_neither_adopted_nor_stored(self):
         for counts in (0, 1), (1, 0):
             out, err = run("own", *queue())
-            self.assertEqual((out, run_rig.counts(err)), (["image/png"], counts), err)
+            self.assertEqual((out, last_counts(err)), (["image/png"], counts), err)
         self.assertEqual(subprocess.run(["grep", "-rlF", "-D", "skip", OWN_KEY, box.dir], check=False).returncode, 1)
 
     def test_a_vendor_without_a_kind_is_refused(self):

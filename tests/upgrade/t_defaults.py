@@ -6,6 +6,7 @@ import subprocess
 import unittest
 
 from harness import home, processes
+from harness.account import counts, finish
 from harness.testcase import TestCase
 from mocks.media_vendor import MediaVendor
 
@@ -36,7 +37,7 @@ class Batches:
         )
 
     def batch(self, *words, **variables):
-        return home.finish(self.start(*words, **variables), None)
+        return finish(self.start(*words, **variables), None)
 
     def test_default_model(self):
         media_vendor, rows = self.media_vendor, ["a", "lost", "c", "d"]
@@ -67,7 +68,7 @@ class Batches:
         home.read_until(process, "job  ")
         processes.wait(lambda: self.media_vendor.hosts, "a connection")
         process.terminate()
-        home.finish(process, None)
+        finish(process, None)
         self.user.await_stop()
         return set(self.media_vendor.hosts)
 
@@ -146,7 +147,7 @@ class Release07(Batches, TestCase):
         before = run("old", "--stop", PATH=self.old, HTTPS_PROXY=None, GEMINI_API_KEY=None, FAL_KEY=None)
         self.user.await_stop()
         after = run("old")
-        self.assertEqual((home.counts(before), home.counts(after), len(media_vendor.bought)), ((0, 4), (4, 0), 4))
+        self.assertEqual((counts(before), counts(after), len(media_vendor.bought)), ((0, 4), (4, 0), 4))
         self.assertEqual(re.findall("got .*", after), re.findall("got .*", before))
         calls.append(f"XAI_API_KEY {media_vendor.url}/x/v1/unlisted none")
         self.assertIn("$0.15", run("new", "--max-spend", "1", "--price", "/x/v1/unlisted=0"))

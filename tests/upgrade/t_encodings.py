@@ -5,6 +5,7 @@ import re
 import unittest
 
 from harness import home, two_projects
+from harness.account import finish
 
 ROWS = "tag\ntag1 Grüße ~ 5 €\ntag2\n"
 
@@ -23,7 +24,7 @@ class Encodings(two_projects.Projects):
         return self.column(out)
 
     def by_folder(self, out, *more, status=0):
-        return home.finish(self.h.start("payonce", "batch", out, *more), status)
+        return finish(self.h.start("payonce", "batch", out, *more), status)
 
     def follow_twice(self, refusal):
         self.assertRegex(refusal, "line [12]: the text is not valid UTF-8")

@@ -5,7 +5,7 @@ import signal
 import unittest
 
 from harness import home, processes
-from harness.home import counts, finish
+from harness.account import counts, finish
 from harness.testcase import TestCase
 
 RELEASE = "5b32a366"

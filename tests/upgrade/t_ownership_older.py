@@ -5,6 +5,7 @@ import shutil
 import unittest
 
 from harness import home, processes, two_projects
+from harness.account import finish
 from harness.home import KEY, ask
 from mocks.tls_vendor import PNG
 
@@ -122,7 +123,7 @@ class Release06(two_projects.Projects):
             process = self.start(*arguments, provider="openai")
             processes.wait(lambda: "tag1" in self.vendor.reached, "a poll after the upgrade")
             self.vendor.gate.set()
-            shown = home.finish(process, 1)
+            shown = finish(process, 1)
             self.assertEqual((self.bill(), self.column("open")), (["tag1"], [*self.vendor.charges["tag1"], "", ""]))
         for _ in range(2):
             self.paste(shown, "no result:")

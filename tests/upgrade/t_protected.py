@@ -3,6 +3,7 @@
 import unittest
 
 from harness import home
+from harness.account import finish
 from harness.testcase import TestCase
 from mocks.server import Scripted
 
@@ -25,7 +26,7 @@ class Protected(TestCase):
         host = Scripted(lambda _: (200, {"Content-Type": "application/json"}, {"speech": len(host.seen)}))
 
         def run(signature, *more, **variables):
-            text = home.finish(
+            text = finish(
                 user.start(
                     "payonce",
                     "run",

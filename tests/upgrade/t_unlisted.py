@@ -3,6 +3,7 @@
 import unittest
 
 from harness import home
+from harness.account import counts, finish
 from harness.testcase import TestCase
 from mocks.billing_vendor import BillingHandler
 from mocks.vector_store_vendor import FUNCTIONS, VectorStoreVendor
@@ -52,7 +53,7 @@ class Unlisted(TestCase):
         bases = {"usual": "/v1", "other": "/api/paas/v4", "none": ""}
 
         def run(name, version, *more, **variables):
-            text = home.finish(
+            text = finish(
                 user.start(
                     "payonce",
                     "run",
@@ -85,10 +86,10 @@ class Unlisted(TestCase):
             return user.run("agent", "sh", "-c", COMPACT, "sh", *tags, more=more, **variables)
 
         run(["tag1"], "--stop", PATH=home.released_path("5dc86b6a"))
-        for counts in (1, 1), (2, 0):
+        for expected in (1, 1), (2, 0):
             out = run(["tag1", "tag2"], "--max-spend", "20")
-            self.assertEqual(home.counts(out), counts, out)
-            self.assertEqual("1 bought, $0.035" in out, counts == (1, 1), out)
+            self.assertEqual(counts(out), expected, out)
+            self.assertEqual("1 bought, $0.035" in out, expected == (1, 1), out)
         self.assertEqual({tag: len(sold) for tag, sold in user.vendor.charges.items()}, {"tag1": 1, "tag2": 1})
 
     def test_sounds_and_azures_compaction_keep_their_answers_and_options(self):
@@ -111,7 +112,7 @@ class Unlisted(TestCase):
         self.assertIn("4 replayed, $4.00 saved; 4 bought, $4.00 spent", run("priced", "13", "--max-spend", "20"))
         self.assertIn("--pass forwarded 4", run("passed", "4"))
         self.assertIn("0 replayed, $0.00 saved; 4 bought, $0.206", run("new", "5", "--max-spend", "20"))
-        self.assertEqual(home.counts(run("new", "5")), (4, 0))
+        self.assertEqual(counts(run("new", "5")), (4, 0))
         self.assertEqual([len(sold) for sold in vendor.charges.values()], [1] * 20)
 
 

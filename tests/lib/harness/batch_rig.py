@@ -8,7 +8,7 @@ import subprocess
 import threading
 
 from harness import processes, testcase
-from harness.account import SOURCES, copy_programs
+from harness.account import SOURCES, Account, copy_programs
 from mocks.image_vendor import Vendor
 from mocks.server import Server
 
@@ -24,22 +24,22 @@ def built_payonce():
     return path
 
 
-class Rig:
+class BatchRig(Account):
+    errors_to = None
     # An earlier release has to create its own database.
     is_prepared = True
 
     def __init__(self, kinds=""):
         testcase.need_postgres()
         self.program = built_payonce()
-        self.vendor = Server(Vendor)
+        os.umask(0)
+        super().__init__(testcase.scratch(), "state", Server(Vendor))
         self.vendor.rig = self
         self.lock, self.bought, self.uploads, self.failed = threading.Lock(), [], {}, {}
         host, self.base = self.vendor.host, self.vendor.url
-        os.umask(0)
-        self.dir = testcase.watch(testcase.scratch())
         self.dir.chmod(0o777)
         self.database = f"host={self.dir}/state/run port=5432 user=payonce dbname=payonce"
-        self.env = processes.SANITIZER_OPTIONS | {
+        self.environment = processes.SANITIZER_OPTIONS | {
             "PATH": os.environ["PATH"],
             "HOME": str(self.dir),
             "LANG": "C.UTF-8",
@@ -47,7 +47,7 @@ class Rig:
             "GROQ_API_KEY": "not-a:key",
         }
         if self.is_prepared:
-            self.env |= testcase.prepared_postgres()
+            self.environment |= testcase.prepared_postgres()
         local = f'base = "{self.base}" key_hosts = {{"{host}"}} hosts = {{"{host}"}}'
         self.write(
             "loopback.conf",
@@ -63,26 +63,17 @@ class Rig:
     def write(self, name, data):
         (self.dir / name).write_bytes(data.encode() if isinstance(data, str) else data)
 
-    def start(self, *args, **options):
+    def payonce(self, *args, **options):
         """Always as an ordinary user, and never with a vendor's real address."""
         if "--real-money" in args:
             end = args.index("--") if "--" in args else len(args)
             args = (*args[:end], "--settings", "loopback.conf", *args[end:])
-        defaults = {"stdin": subprocess.PIPE, "start_new_session": False}
-        return processes.start(
-            self.program,
-            *args,
-            user=processes.ordinary("postgres"),
-            death="TERM",
-            cwd=self.dir,
-            env=self.env,
-            text=True,
-            stdout=subprocess.PIPE,
-            **defaults | options,
-        )
+        defaults = {"user": processes.ordinary("postgres"), "death": "TERM", "start_new_session": False}
+        return self.spawn(self.program, *args, env=self.environment, **defaults | options)
 
-    def run(self, *args, status=0, stdin=""):
-        process = self.start(*args, stderr=subprocess.PIPE)
+    def verb(self, *args, status=0, stdin=""):
+        """Leaves its errors in self.stderr."""
+        process = self.payonce(*args, stderr=subprocess.PIPE)
         try:
             out, self.stderr = process.communicate(stdin, timeout=240)
         finally:
@@ -91,8 +82,8 @@ class Rig:
         return out
 
     def serve(self, state, provider="fal"):
-        self.service = self.start("gateway", "--state", state, "--real-money", provider)
-        self.env["PAYONCE_CONF"] = f"{self.dir / state}/payonce.conf"
+        self.service = self.payonce("gateway", "--state", state, "--real-money", provider)
+        self.environment["PAYONCE_CONF"] = f"{self.dir / state}/payonce.conf"
         self.console = next(s for s in self.service.stdout if s.startswith("console")).split()[1]
         self.gateway = next(self.service.stdout).split()[1]
 

@@ -11,6 +11,7 @@ import re
 import shlex
 
 from harness import home
+from harness.account import finish
 from harness.batch_model import Batch, Folder, Line, RefusedError
 from harness.takes_rig import Page
 from mocks.media_vendor import PNG
@@ -112,7 +113,7 @@ class Story:
         return self.user.start("sh", "-c", f"cd {self.dir} && {'exec ' * line.startswith('payonce')}{line}")
 
     def shell(self, line):
-        home.finish(self.begin(line))
+        finish(self.begin(line))
 
     def change(self, **options):
         self.command = dataclasses.replace(self.command, **options)
@@ -319,9 +320,9 @@ class Story:
             process = self.begin(f"{line}  # killed after it prints '{kill_at}'")
             any(text.startswith(kill_at) for text in process.stdout)
             process.kill()
-            home.finish(process, None)
+            finish(process, None)
         process = self.begin(line)
-        self.said = home.finish(process, None)
+        self.said = finish(process, None)
         bill = sorted((prompt.strip(), model) for prompt, model in self.media_vendor.take())
         try:
             bought = self.expect(take, is_short)

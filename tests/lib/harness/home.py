@@ -7,10 +7,9 @@ import contextlib
 import functools
 import os
 import pathlib
-import re
 
 from harness import processes, testcase
-from harness.account import SOURCES, Account, copy_programs, has_status
+from harness.account import SOURCES, Account, copy_programs, finish
 
 KEY = "made-up-openai-key-0001"
 ASK = """for prompt; do
@@ -63,12 +62,6 @@ class Home(Account):
         (self.dir / name).write_text(text)
         return processes.give(self.dir / name)
 
-    def start_run(self, name, *command, more=(), **variables):
-        return self.start("payonce", "run", name, "--real-money", *more, "--", *command, **variables)
-
-    def run(self, *words, status=0, **options):
-        return finish(self.start_run(*words, **options), status)
-
     def hold(self, name="holder", **options):
         """A run that has begun, and ends with finish()."""
         process = self.start_run(name, "sh", "-c", "echo begun; cat", **options)
@@ -77,7 +70,7 @@ class Home(Account):
 
     def verb(self, *words, status=0, **variables):
         """Without any key."""
-        return finish(self.start("payonce", *words, **{"OPENAI_API_KEY": None} | variables), status)
+        return super().verb(*words, status=status, **{"OPENAI_API_KEY": None} | variables)
 
     def paste(self, command, status=0):
         return finish(self.start("sh", "-c", command, OPENAI_API_KEY=None), status)
@@ -108,17 +101,3 @@ def read_until(process, word):
         assert line, text
         text += line
     return text
-
-
-def finish(process, status=0):
-    """Its output and its errors."""
-    out = process.communicate(timeout=170)[0]
-    assert status is None or has_status(process, status, out), f"exit {process.returncode}\n{out}"
-    return out
-
-
-def counts(out):
-    """Replayed and bought."""
-    if ": no call arrived, so " in out:
-        return 0, 0
-    return tuple(map(int, re.search(r"(\d+) replayed.*; (\d+) bought", out).groups()))

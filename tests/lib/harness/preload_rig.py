@@ -8,8 +8,7 @@ import shutil
 import subprocess
 
 from harness import installation, processes, testcase
-from harness.account import Account, copy_programs
-from harness.run_rig import finish
+from harness.account import Account, copy_programs, finish
 from mocks import real_name_vendors
 
 TEST_DIR = pathlib.Path(__file__).resolve().parents[2] / "preload"
@@ -48,7 +47,7 @@ def script(libraries, *requests):
 
 
 class PreloadRig(Account):
-    stderr = subprocess.PIPE
+    errors_to = subprocess.PIPE
 
     def __init__(self):
         assert "PAYONCE_HOSTS" in os.environ, "call isolate() first"
@@ -56,7 +55,7 @@ class PreloadRig(Account):
         top = testcase.scratch(installation.scratch())
         super().__init__(top, "payonce/runs", real_name_vendors.Vendors(top))
         self.holder = None
-        copy_programs(top / "our bin")
+        self.program = copy_programs(top / "our bin") / "payonce"
         for name in "libraries.py", "libraries.mjs", "sdks.py", "sdks.mjs":
             shutil.copy(TEST_DIR / name, top)
         (top / "node_modules").symlink_to(MODULES)
@@ -74,8 +73,8 @@ class PreloadRig(Account):
             }
         )
 
-    def run(self, name, *command, more=("--max-spend", LIMIT), **variables):
-        return self.start(self.dir / "our bin/payonce", "run", name, "--real-money", *more, "--", *command, **variables)
+    def start_run(self, *words, more=("--max-spend", LIMIT), **variables):
+        return super().start_run(*words, more=more, **variables)
 
     def close(self):
         log = (self.state / "log/payonced.log").read_text()
@@ -85,7 +84,7 @@ class PreloadRig(Account):
     def hold(self):
         """Keeps the instance running, so that the runs with the usual keys share it."""
         if not self.holder:
-            self.holder = self.run("holder", "sh", "-c", "echo; cat")
+            self.holder = self.start_run("holder", "sh", "-c", "echo; cat")
             assert self.holder.stdout.readline(), self.holder.stderr.read()
 
     def release(self):
@@ -95,13 +94,11 @@ class PreloadRig(Account):
 
     def sql(self, statement):
         port, socket = (self.state / "pg/postmaster.pid").read_text().splitlines()[3:5]
-        return finish(self.start("psql", "-XAtq", "-h", socket, "-p", port, "-U", "payonce", "-c", statement))[
-            0
-        ].strip()
+        return finish(self.start("psql", "-XAtq", "-h", socket, "-p", port, "-U", "payonce", "-c", statement)).strip()
 
     def kill_at_charge(self, tag, *words, **options):
         self.vendor.on_charge = lambda charged: charged == tag and self.vendor.gate.clear()
-        process = self.run(*words, **options)
+        process = self.start_run(*words, **options)
         try:
             processes.wait(lambda: self.vendor.charges[tag] or process.poll() is not None, f"the charge of {tag}")
             process.kill()

@@ -9,7 +9,7 @@ import signal
 import subprocess
 
 from harness import installation, processes, testcase
-from harness.account import Account, copy_programs, has_status
+from harness.account import Account, copy_programs
 
 TEST_DIR = pathlib.Path(__file__).resolve().parents[2] / "runs"
 KEYS = {
@@ -27,18 +27,16 @@ echo $id
 while state=$(ask $REPLICATE_BASE_URL/v1/predictions/$id) && ! echo "$state" | grep -Eo 'tag[0-9]+ gen[0-9]+x'; do
     sleep 0.1
 done"""
-NO_CALL = ": no call arrived, so what the program has spent is unknown\n"
-SUMMARY = r"payonce: run .*: (\d+) replayed, \$[\d.]+ saved; (\d+) bought, \$[\d.]+ spent"
 
 
-class Rig(Account):
-    stderr = subprocess.PIPE
+class RunRig(Account):
+    errors_to = subprocess.PIPE
 
     def __init__(self, vendor=None):
         os.umask(0o022)
         super().__init__(testcase.scratch(installation.scratch()), "payonce/runs", vendor)
         self.top, self.settings = self.dir, self.dir / "settings.conf"
-        copy_programs(self.top / "bin")
+        self.program = copy_programs(self.top / "bin") / "payonce"
         shutil.copy(installation.SOURCES / "etc/prices.txt", self.top / "bin")
         url, host = self.vendor.url, self.vendor.url[7:]
         # fal's SDK reads no base URL, and its files name several hosts.
@@ -70,11 +68,8 @@ class Rig(Account):
     def start(self, *words, keys=KEYS, **variables):
         return super().start(*words, **{name: KEYS[name] for name in keys} | variables)
 
-    def payonce(self, *words, **options):
-        return self.start(self.top / "bin/payonce", *words, **options)
-
-    def run(self, name, *command, more=(), **options):
-        return self.payonce("run", name, "--real-money", "--settings", self.settings, *more, "--", *command, **options)
+    def start_run(self, *words, more=(), **options):
+        return super().start_run(*words, more=("--settings", self.settings, *more), **options)
 
     def gateway(self):
         """Starts an instance that stays.  Returns its console's URL."""
@@ -104,22 +99,6 @@ class Rig(Account):
 def kill(process):
     os.killpg(process.pid, signal.SIGKILL)
     process.communicate()
-
-
-def finish(process, status=0):
-    """Its output and its errors."""
-    out, err = process.communicate(timeout=120)
-    assert has_status(process, status, err), f"exit {process.returncode}\n{out}\n{err}"
-    return out, err
-
-
-def counts(err):
-    """Replayed and bought, by the last line."""
-    if err.endswith(NO_CALL):
-        return 0, 0
-    match = re.match(SUMMARY, err.splitlines()[-1])
-    assert match, err
-    return tuple(map(int, match.groups()))
 
 
 def advised(err, option):

@@ -37,7 +37,7 @@ class SheetCase(TestCase):
     def command(self, *words, status=0):
         """The prompts that were bought.  An attachment is shown as <file>."""
         self.rig.bought.clear()
-        self.said = self.rig.run(*words, status=status) + self.rig.stderr
+        self.said = self.rig.verb(*words, status=status) + self.rig.stderr
         contents = [request["messages"][-1]["content"] for request in self.rig.bought]
         return sorted(c if isinstance(c, str) else "".join(p.get("text", "<file>") for p in c) for c in contents)
 

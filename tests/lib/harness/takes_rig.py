@@ -6,22 +6,22 @@ import threading
 import urllib.parse
 
 from harness import processes
-from harness.batch_rig import Rig
+from harness.batch_rig import BatchRig
 from mocks.takes_vendor import TakesHandler, purchase_of
 
 
-class TakesRig(Rig):
+class TakesRig(BatchRig):
     def __init__(self):
         super().__init__()
         self.vendor.RequestHandlerClass = TakesHandler
         self.gate, self.broken = threading.Event(), set()
         self.gate.set()
-        self.env |= {"GEMINI_API_KEY": "not-a:key", "GOOGLE_GEMINI_BASE_URL": self.base}
+        self.environment |= {"GEMINI_API_KEY": "not-a:key", "GOOGLE_GEMINI_BASE_URL": self.base}
 
     def buy(self, *args, status=0):
         """Runs a batch, and returns the prompts that the vendor has billed for it."""
         before = len(self.bought)
-        self.stdout = self.run("batch", *args, "--yes", status=status)
+        self.stdout = self.verb("batch", *args, "--yes", status=status)
         return sorted(
             json.loads(body).get("prompt") or json.loads(body)["contents"][0]["parts"][0]["text"]
             for body in self.bought[before:]
@@ -30,7 +30,7 @@ class TakesRig(Rig):
     def kill_after_a_purchase(self, *args):
         before = len(self.bought)
         self.gate.clear()
-        with self.start("batch", *args, "--yes") as process:
+        with self.payonce("batch", *args, "--yes") as process:
             try:
                 processes.wait(lambda: len(self.bought) > before, "a purchase")
             finally:

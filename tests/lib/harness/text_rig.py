@@ -4,7 +4,7 @@ import collections
 import csv
 import json
 
-from harness.batch_rig import Rig
+from harness.batch_rig import BatchRig
 from mocks.text_vendor import TextHandler
 
 PROVIDERS = {
@@ -21,13 +21,13 @@ PROVIDERS = {
 }
 
 
-class TextRig(Rig):
+class TextRig(BatchRig):
     def __init__(self, kinds=""):
         super().__init__()
         self.vendor.RequestHandlerClass, self.times = TextHandler, collections.Counter()
         with open(self.dir / "loopback.conf", "a") as conf:
             for kind, provider in PROVIDERS.items():
-                if provider == "groq":  # Rig has that section, for --real-money groq
+                if provider == "groq":  # BatchRig has that section, for --real-money groq
                     conf.write('provider groq_too { like = groq base = "' + self.base + '" key = fal }\n')
                     provider = "groq_too"
                 else:
@@ -39,7 +39,7 @@ class TextRig(Rig):
         """rows is a text, or a file's bytes."""
         self.write("rows", rows)
         self.bought.clear()
-        return self.run("batch", kind, "rows", "--out", out, "--yes", *args, status=status)
+        return self.verb("batch", kind, "rows", "--out", out, "--yes", *args, status=status)
 
     def prompts(self):
         return sorted(request["messages"][-1]["content"] for request in self.bought)

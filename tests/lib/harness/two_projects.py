@@ -7,8 +7,8 @@ import signal
 import urllib.parse
 
 from harness import home, processes
+from harness.account import finish
 from harness.history import tag_in
-from harness.home import finish
 from harness.testcase import TestCase
 from mocks.billing_vendor import BillingHandler, BillingVendor
 

@@ -5,6 +5,7 @@ import os
 import re
 
 from harness import home, processes
+from harness.account import finish
 from harness.history import tag_in
 from mocks.batch_apis import Batches
 from mocks.billing_vendor import CHAT_USAGE, BillingHandler
@@ -97,7 +98,7 @@ class Laptop(home.Home):
         """Returns the output.  Where `buys` or `status` is None, only the comparison checks it."""
         before, self.purchases = self.files(), []
         process = self.start("bash", "-c", script, **variables)
-        output = home.finish(process, None)
+        output = finish(process, None)
         self.await_stop()
         assert status in (None, process.returncode) and buys in (None, len(self.purchases)), (
             f"{script}\nexit {process.returncode}, {self.purchases}\n{output}"
