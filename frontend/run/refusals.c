@@ -2,7 +2,8 @@
  * refusals.c - the causes for which the gateway refuses a run's call, and the
  * next step for each.
  *
- * tests/runs/t_steps.py fails if the gateway has a cause that is missing here.
+ * tests/runs/t_refusal_advice.py fails if the gateway has a cause that is
+ * missing here.
  */
 #include <sys/param.h>
 

@@ -6,19 +6,19 @@ TESTS += \
 TESTS += tests/gateway/t_keys.py tests/gateway/t_routing.py
 CI_TESTS += tests/gateway/t_clients.sh
 CI_TESTS += tests/gateway/t_stopping.py
-CI_TESTS += tests/gateway/t_turns.py tests/gateway/t_fal_polls.py
+CI_TESTS += tests/gateway/t_fairness.py tests/gateway/t_fal_polls.py
 TESTS += tests/gateway/t_api_costs.py
 CI_TESTS += tests/gateway/t_erase.py
 CI_TESTS += tests/gateway/t_other_server.py
 CI_TESTS += tests/gateway/t_large.py tests/gateway/t_launcher.py
-TESTS += tests/gateway/t_joint.py tests/gateway/t_runs.py
+TESTS += tests/gateway/t_joint_admission.py tests/gateway/t_runs.py
 TESTS += tests/gateway/t_api.py tests/gateway/t_callbacks.py \
-	tests/gateway/t_exact.py
+	tests/gateway/t_record_replay.py
 FULL_TESTS += tests/gateway/t_addresses.py
 CI_TESTS += tests/gateway/t_callback_kills.py
 CI_TESTS += tests/gateway/t_hosts.py tests/gateway/t_reuse.py
-CI_TESTS += tests/gateway/t_spares.py
-CI_TESTS += tests/gateway/t_trouble.py tests/gateway/t_vendor_waits.py
+CI_TESTS += tests/gateway/t_spare_connections.py
+CI_TESTS += tests/gateway/t_outages.py tests/gateway/t_vendor_waits.py
 CI_TESTS += tests/gateway/t_webhook_clients.py
 CI_TESTS += tests/gateway/t_refusals.py
 CI_TESTS += tests/gateway/t_providers.py tests/gateway/t_vendors.py
@@ -52,8 +52,8 @@ clean-clients:
 	-rm -rf tests/gateway/clients/node_modules
 	-rm -f tests/gateway/clients/npm.log
 	-test '$(srcdir)' = . || rm -rf tests/gateway/clients
-TESTS += tests/gateway/t_ended.py
-CI_TESTS += tests/gateway/t_recovered.py
+TESTS += tests/gateway/t_ended_tasks.py
+CI_TESTS += tests/gateway/t_recovered_results.py
 if SANITIZER
 CI_TESTS += tests/gateway/t_sanitizer_reports.py
 endif
@@ -70,13 +70,13 @@ EXTRA_DIST += \
 	tests/gateway/t_callbacks.py \
 	tests/gateway/t_choice.py \
 	tests/gateway/t_clients.sh \
-	tests/gateway/t_ended.py \
+	tests/gateway/t_ended_tasks.py \
 	tests/gateway/t_erase.py \
-	tests/gateway/t_exact.py \
+	tests/gateway/t_record_replay.py \
 	tests/gateway/t_fal_polls.py \
 	tests/gateway/t_gateway.sh \
 	tests/gateway/t_hosts.py \
-	tests/gateway/t_joint.py \
+	tests/gateway/t_joint_admission.py \
 	tests/gateway/t_keys.py \
 	tests/gateway/t_large.py \
 	tests/gateway/t_launcher.py \
@@ -89,7 +89,7 @@ EXTRA_DIST += \
 	tests/gateway/t_providers.py \
 	tests/gateway/t_reads.py \
 	tests/gateway/t_recorded.py \
-	tests/gateway/t_recovered.py \
+	tests/gateway/t_recovered_results.py \
 	tests/gateway/t_refusals.py \
 	tests/gateway/t_resuming.py \
 	tests/gateway/t_reuse.py \
@@ -98,12 +98,12 @@ EXTRA_DIST += \
 	tests/gateway/t_runs.py \
 	tests/gateway/t_sanitizer_reports.py \
 	tests/gateway/t_sdks.py \
-	tests/gateway/t_spares.py \
+	tests/gateway/t_spare_connections.py \
 	tests/gateway/t_statements.py \
 	tests/gateway/t_stopping.py \
 	tests/gateway/t_timers.sh \
-	tests/gateway/t_trouble.py \
-	tests/gateway/t_turns.py \
+	tests/gateway/t_outages.py \
+	tests/gateway/t_fairness.py \
 	tests/gateway/t_vendor_waits.py \
 	tests/gateway/t_webhook_clients.py \
 	tests/gateway/t_vendors.py

@@ -7,7 +7,7 @@ import unittest
 from harness import home, processes
 from harness.account import counts, finish
 from harness.testcase import need
-from t_features import USER, Base, run
+from t_missing_features import USER, Base, run
 
 
 class FileSystems(Base):

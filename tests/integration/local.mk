@@ -152,8 +152,8 @@ people_scripts = \
 	tests/integration/cli/t_console.sh \
 	tests/integration/cli/t_decisions.sh \
 	tests/integration/cli/t_findings.sh \
-	tests/integration/cli/t_glance.sh \
-	tests/integration/cli/t_slips.sh \
+	tests/integration/cli/t_console_layout.sh \
+	tests/integration/cli/t_undo.sh \
 	tests/integration/cli/t_pages.sh \
 	tests/integration/cli/t_init.sh \
 	tests/integration/cli/t_minio.sh \

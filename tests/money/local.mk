@@ -11,7 +11,7 @@ tests/money/t_money.py.log tests/money/t_money.py.trs: tests/money/list_costs
 tests_money_list_costs_LDADD = $(LIBS_CONFIG) $(LIBS_PROVIDER) $(LIBS_COMMON)
 CI_TESTS += tests/money/t_corrections.py tests/money/t_estimates.py
 CI_TESTS += tests/money/t_reloads.py tests/money/t_wakeups.py
-CI_TESTS += tests/money/t_neighbors.py tests/money/t_slips.py
+CI_TESTS += tests/money/t_customer_fairness.py tests/money/t_wrong_entries.py
 CI_TESTS += tests/money/t_new_models.py
 tests/money/t_new_models.py.log tests/money/t_new_models.py.trs: \
 	tests/money/list_costs
@@ -35,15 +35,15 @@ EXTRA_DIST += \
 	tests/money/t_limits.py \
 	tests/money/t_media.py \
 	tests/money/t_money.py \
-	tests/money/t_neighbors.py \
+	tests/money/t_customer_fairness.py \
 	tests/money/t_new_models.py \
 	tests/money/t_prices.py \
 	tests/money/t_recorded.py \
 	tests/money/t_reloads.py \
 	tests/money/t_renewal.py \
 	tests/money/t_sdk.py \
-	tests/money/t_slips.py \
-	tests/money/t_stated.py \
+	tests/money/t_wrong_entries.py \
+	tests/money/t_stated_bills.py \
 	tests/money/t_tools.py \
 	tests/money/t_unbounded.py \
 	tests/money/t_wakeups.py

@@ -12,7 +12,7 @@ from harness.money import buy, enqueue, is_settled, payonce
 from harness.testcase import TestCase
 from t_fees import CLAUDE, FLASH, GPT, SEARCH, responses, shipped
 from t_media import configure, estimate
-from t_stated import booked
+from t_stated_bills import booked
 
 ESSAY = {"input": "a", "max_output_tokens": 32000}
 MESSAGE = {"type": "message", "content": [{"type": "output_text", "text": "a"}]}

@@ -13,7 +13,7 @@ MODULES = [
     "t_lengths",
     "t_unbounded",
     "t_guesses",
-    "t_stated",
+    "t_stated_bills",
     "t_fees",
     "t_tools",
     "t_free_failures",

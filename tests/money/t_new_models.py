@@ -9,7 +9,7 @@ from harness.testcase import TestCase
 from t_fees import SEARCH, claude, gemini, responses, tried
 from t_guesses import takes
 from t_media import configure
-from t_stated import marks
+from t_stated_bills import marks
 
 SEARCHES = {"tools": [{"googleSearch": {}}]}
 

@@ -9,7 +9,7 @@ from harness.money import buy, payonce
 from harness.testcase import TestCase
 from t_fees import CLAUDE, FLASH, GPT, damaged, responses
 from t_media import configure
-from t_stated import marks
+from t_stated_bills import marks
 
 NOVA, OSS = "us.amazon.nova-pro-v1:0", "openai/gpt-oss-120b"
 INTERPRETER = {"type": "code_interpreter", "container": {"type": "auto"}}

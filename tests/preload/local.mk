@@ -6,7 +6,7 @@ CI_TESTS += tests/preload/t_bypass.py tests/preload/t_refusals.py
 CI_TESTS += tests/preload/t_protect_short.sh
 FULL_TESTS += tests/preload/t_media_jobs.py tests/preload/t_protect.py
 FULL_TESTS += tests/preload/t_all_clients.sh
-CI_TESTS += tests/preload/t_channels.py tests/preload/t_pasted.py
+CI_TESTS += tests/preload/t_channels.py tests/preload/t_host_advice.py
 CI_TESTS += tests/preload/t_uploads_short.sh
 FULL_TESTS += tests/preload/t_uploads.py
 
@@ -24,8 +24,8 @@ EXTRA_DIST += \
 	tests/preload/t_channels.py \
 	tests/preload/t_clients.py \
 	tests/preload/t_connections.py \
+	tests/preload/t_host_advice.py \
 	tests/preload/t_media_jobs.py \
-	tests/preload/t_pasted.py \
 	tests/preload/t_protect.py \
 	tests/preload/t_protect_short.sh \
 	tests/preload/t_refusals.py \

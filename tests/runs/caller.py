@@ -1,4 +1,4 @@
-"""A program for t_choices.py.  It sends each argument as a prompt, and prints the responses.
+"""A program for t_advised_commands.py.  It sends each argument as a prompt, and prints the responses.
 
 A prompt may be a request as JSON: {"path": ..., "body": ..., "headers": ..., "key": ...}.
 Words in a prompt:

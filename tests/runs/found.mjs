@@ -1,4 +1,4 @@
-// found.mjs - the console's first page and a run's page; t_found.py calls it.
+// found.mjs - the console's first page and a run's page; t_listed_results.py calls it.
 // With PAYONCE_PICTURES=DIR, screenshots are saved there.
 import assert from "node:assert/strict";
 import { open } from "../lib/chromium.mjs";

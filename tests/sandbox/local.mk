@@ -1,5 +1,5 @@
 # tests/sandbox: `payonce sandbox` with a service's configuration
-sandbox_tests = tests/sandbox/t_apart.py \
+sandbox_tests = tests/sandbox/t_beside_service.py \
 	tests/sandbox/t_providers.py tests/sandbox/t_runs.py \
 	tests/sandbox/t_samples.py tests/sandbox/t_sdks.py \
 	tests/sandbox/t_settings.py tests/sandbox/t_shop.py \

@@ -1,4 +1,4 @@
-// glance.mjs - what an operator sees of a day's work; see t_glance.sh.
+// glance.mjs - what an operator sees of a day's work; see t_console_layout.sh.
 import assert from "node:assert/strict";
 import { charges, order, page, park, picture, reaches, sees, sql, text, until, visit } from "./operator.mjs";
 

@@ -1,4 +1,4 @@
-// slips.mjs - an operator mistypes amounts and ids, and undoes that; see t_slips.sh.
+// slips.mjs - an operator mistypes amounts and ids, and undoes that; see t_undo.sh.
 import assert from "node:assert/strict";
 import { bills, enter, fill, order, page, park, payonce, picture, reaches, reload, requestOf, sees, sql, text, until, visit }
     from "./operator.mjs";

@@ -1,4 +1,4 @@
-// unadopt.mjs - an operator enters a neighboring task's id, and takes it back; see t_slips.sh.
+// unadopt.mjs - an operator enters a neighboring task's id, and takes it back; see t_undo.sh.
 import assert from "node:assert/strict";
 import { bills, charges, enter, fill, page, park, picture, reaches, requestOf, sql, text, visit } from "./operator.mjs";
 

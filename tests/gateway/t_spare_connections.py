@@ -1,6 +1,6 @@
 """Spare connections, 80 ms away from nginx and HAProxy.
 
-usage: t_spares.py [REQUESTS [SILENCE]]
+usage: t_spare_connections.py [REQUESTS [SILENCE]]
 
 REQUESTS go to each server while it keeps reloading.  SILENCE is the number
 of seconds after which the forgetful link drops a connection without a word.

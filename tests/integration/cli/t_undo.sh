@@ -1,5 +1,5 @@
 #!/bin/sh
-# t_slips.sh - an operator's slips can be undone, in a browser and by command.
+# t_undo.sh - an operator's slips can be undone, in a browser and by command.
 set -u
 srcdir=${srcdir:-.}
 command -v chromium >/dev/null ||

@@ -1,5 +1,6 @@
 #!/bin/sh
-# t_glance.sh - the console with a day's data, wide and on a phone, light and dark.
+# t_console_layout.sh - the console with a day's data, wide and on a phone,
+# light and dark.
 # With PAYONCE_PICTURES=DIR, DIR/console.png is the picture of README.md.
 set -u
 srcdir=${srcdir:-.}
