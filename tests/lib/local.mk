@@ -71,6 +71,7 @@ EXTRA_DIST += \
 	tests/lib/harness/account.py \
 	tests/lib/harness/aged_service.py \
 	tests/lib/harness/batch_model.py \
+	tests/lib/harness/distance.py \
 	tests/lib/harness/dumps.py \
 	tests/lib/harness/shop.py \
 	tests/lib/harness/batch_rig.py \
