@@ -13,6 +13,7 @@ libsupervisor_a_SOURCES = \
 	supervisor/db/conn.h \
 	supervisor/db/db.c \
 	supervisor/db/db.h \
+	supervisor/db/expected.c \
 	supervisor/db/probe.c \
 	supervisor/db/probe.h \
 	supervisor/db/write.c \

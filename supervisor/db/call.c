@@ -34,6 +34,7 @@ db_call_clear(struct db_call *c)
 		c->params[i] = NULL;
 	}
 	c->nparams = 0;
+	c->is_frequent = false;
 	c->err = 0;
 }
 

@@ -186,6 +186,54 @@ START_TEST(test_rest_after_a_long_tick)
 }
 END_TEST
 
+/* Slow claims start at a head, and only a tick finds what lies before it. */
+START_TEST(test_busy_kind_gets_ticks_while_claims_are_slow)
+{
+	static const struct {
+		bool	 is_slow;
+		int	 took_ms;
+		bool	 gets_tick;
+	} cases[] = { { true, 30, true }, { true, 31000, false },
+	    { false, 30, false } };
+	PGresult *res = PQmakeEmptyPGresult(NULL, PGRES_TUPLES_OK);
+
+	super.state = SUPER_READY;
+	super.session.state = SESSION_READY;
+	super.tick.is_wanted = true;
+	super.tick.next_far = mono_add_ms(mono_now(), 3600000);
+	tick_run(&super);
+
+	struct db_call *call = TAILQ_FIRST(&super.db->calls);
+
+	super.tick.asked_at = mono_add_ms(mono_now(), -cases[_i].took_ms);
+	call->fn(&super, DB_OK, res, call->arg);
+	PQclear(res);
+	kind.busy = 1;
+	super.claims.is_slow = cases[_i].is_slow;
+	super.state = SUPER_STOPPING;	/* so that the wish remains */
+	super.tick.next_head = mono_add_ms(super.tick.next_head, -30000);
+	tick_run(&super);
+	ck_assert_int_eq(super.tick.is_wanted, cases[_i].gets_tick);
+}
+END_TEST
+
+START_TEST(test_written_task_is_expected_for_two_periods)
+{
+	struct db_expected e = {};
+	const struct mono now = mono_now();
+
+	db_expected_add(&e, task, now);
+	db_expected_add(&e, task, now);
+	ck_assert_uint_eq(db_expected_count(&e, mono_add_ms(now, 100)), 1);
+	db_expected_remove(&e, task);
+	ck_assert_uint_eq(db_expected_count(&e, mono_add_ms(now, 100)), 0);
+	db_expected_add(&e, task, mono_add_ms(now, 100));
+	ck_assert_uint_eq(db_expected_count(&e, mono_add_ms(now, 300)), 0);
+	db_expected_remove(&e, task);
+	ck_assert_uint_eq(db_expected_count(&e, mono_add_ms(now, 300)), 0);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -199,6 +247,9 @@ main(void)
 	tcase_add_test(tc, test_renew_without_memory);
 	tcase_add_test(tc, test_no_memory_for_a_pool);
 	tcase_add_loop_test(tc, test_rest_after_a_long_tick, 0, 2);
+	tcase_add_loop_test(tc, test_busy_kind_gets_ticks_while_claims_are_slow,
+	    0, 3);
+	tcase_add_test(tc, test_written_task_is_expected_for_two_periods);
 	suite_add_tcase(s, tc);
 	return suite_run(s);
 }
