@@ -40,8 +40,6 @@ bool	 connect_is_read_only(const PGconn *);
 bool	 connect_names_private(const char *conninfo);
 /* Hides the PG* variables.  It must precede any thread. */
 void	 connect_make_private(void);
-/* Whether that was called, so that there is no pooler either. */
-bool	 connect_is_private(void);
 /* For a child that is about to execute the user's program. */
 void	 connect_restore_environment(void);
 

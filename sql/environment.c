@@ -16,7 +16,6 @@
 
 static char	**hidden;
 static size_t	  nhidden;
-static bool	  is_private;
 
 bool
 connect_names_private(const char *conninfo)
@@ -51,7 +50,6 @@ connect_make_private(void)
 {
 	char	**to = environ, **more;
 
-	is_private = true;
 	for (char **from = environ; from != NULL && *from != NULL; from++) {
 		if (is_for_libpq(*from) && (more = mem_grow(hidden,
 		    nhidden + 1, sizeof(*hidden))) != NULL) {
@@ -62,12 +60,6 @@ connect_make_private(void)
 	}
 	if (to != NULL)
 		*to = NULL;
-}
-
-bool
-connect_is_private(void)
-{
-	return is_private;
 }
 
 void

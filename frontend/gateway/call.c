@@ -122,7 +122,7 @@ call_new(struct gateway *g, struct evhttp_request *request, const char *client,
 	c->gateway = g;
 	c->replay.fd = -1;
 	c->rights = conf_find_client(g->conf, client);
-	c->arrived_at = c->due_at = mono_now();
+	c->created_at = c->arrived_at = c->due_at = mono_now();
 	(void)snprintf(c->client, sizeof(c->client), "%s", client);
 	(void)snprintf(c->token, sizeof(c->token), "%08x%08x", arc4random(),
 	    arc4random());
@@ -144,13 +144,21 @@ current_lane(const struct call *c)
 }
 
 struct pipeline *
+lane_pipeline(const struct lane *l)
+{
+	if (pipeline_is_unavailable(l->pipeline))
+		return l->gateway->pipeline;
+	return l->pipeline;
+}
+
+struct pipeline *
 call_pipeline(const struct call *c)
 {
-	const struct lane	*l = current_lane(c);
+	const struct lane *l = current_lane(c);
 
-	if (l == NULL || pipeline_is_unavailable(l->pipeline))
+	if (l == NULL)
 		return c->gateway->pipeline;
-	return l->pipeline;
+	return lane_pipeline(l);
 }
 
 void

@@ -23,7 +23,7 @@
 #include "frontend/gateway/db_pipeline.h"
 
 enum { TICK_MS = 20, STALE_CHECK_MS = 1000, OBJECTS_MAX = 16 << 20 };
-enum { REPLACE_MS = 5000 };
+enum { REPLACE_MS = 5000, ENDED_TASKS_MAX = 1 << 20 };
 
 /* A refused server asks for a successor no earlier than this. */
 static struct mono	 replace_at;
@@ -119,6 +119,14 @@ on_tick(evutil_socket_t fd, short what, void *arg)
 }
 
 static void
+on_gathered(evutil_socket_t, short, void *arg)
+{
+	const struct gateway *g = arg;
+
+	pipeline_request(g->pipeline);
+}
+
+static void
 on_drain(evutil_socket_t fd, short what, void *arg)
 {
 	struct gateway	*g = arg;
@@ -201,13 +209,16 @@ gateway_begin(struct event_base *base, void *arg)
 	evhttp_set_bevcb(g->service->http, intake_connection, NULL);
 	evhttp_set_default_content_type(g->service->http, NULL);
 	g->ev_tick = event_new(base, -1, EV_PERSIST, on_tick, g);
+	g->ev_gather = evtimer_new(base, on_gathered, g);
+	buf_init(&g->ended_tasks, ENDED_TASKS_MAX);
 	g->ev_files = event_new(base, fd, EV_READ | EV_PERSIST, on_files, g);
 	g->ev_drain = evsignal_new(base, SIGUSR1, on_drain, g);
 	g->ev_end = evsignal_new(base, SIGUSR2, on_stop, g);
 	pipeline_on_refusal(on_refused, g);
 	g->pipeline = pipeline_new(base, g->cli.db, fill, g);
 	if (g->ev_tick == NULL || g->ev_files == NULL || g->ev_drain == NULL ||
-	    g->ev_end == NULL || event_add(g->ev_end, NULL) == -1 ||
+	    g->ev_gather == NULL || g->ev_end == NULL ||
+	    event_add(g->ev_end, NULL) == -1 ||
 	    g->pipeline == NULL || event_add(g->ev_files, NULL) == -1 ||
 	    event_add(g->ev_drain, NULL) == -1 || pass_open(g) != 0)
 		fatalx("out of memory at startup");
@@ -241,11 +252,13 @@ gateway_end(void *arg)
 		pipeline_free(g->lanes[i].pipeline);
 	life_end(g);
 	event_free(g->ev_tick);
+	event_free(g->ev_gather);
 	event_free(g->ev_files);
 	event_free(g->ev_drain);
 	event_free(g->ev_end);
 	buf_done(&g->objects);
 	buf_done(&g->refusals);
+	buf_done(&g->ended_tasks);
 }
 
 int

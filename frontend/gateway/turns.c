@@ -179,7 +179,9 @@ turns_give_back(struct call *c, const PGresult *res)
 {
 	if (PQntuples(res) > 0)
 		return false;
-	c->turn.queue->served--;
+	/* Not all calls of a group may have been counted. */
+	if (c->turn.queue->served > 0)
+		c->turn.queue->served--;
 	/* It may be sent again before a tick sees it waiting. */
 	overload_tick(c);
 	return true;

@@ -7,7 +7,7 @@ TESTS += tests/gateway/t_keys.py tests/gateway/t_routing.py
 CI_TESTS += tests/gateway/t_clients.sh
 CI_TESTS += tests/gateway/t_stopping.py
 CI_TESTS += tests/gateway/t_fairness.py tests/gateway/t_fal_polls.py
-TESTS += tests/gateway/t_api_costs.py
+TESTS += tests/gateway/t_api_costs.py tests/gateway/t_api_groups.py
 CI_TESTS += tests/gateway/t_erase.py
 CI_TESTS += tests/gateway/t_other_server.py
 CI_TESTS += tests/gateway/t_large.py tests/gateway/t_launcher.py
@@ -66,6 +66,7 @@ EXTRA_DIST += \
 	tests/gateway/t_addresses.py \
 	tests/gateway/t_api.py \
 	tests/gateway/t_api_costs.py \
+	tests/gateway/t_api_groups.py \
 	tests/gateway/t_callback_kills.py \
 	tests/gateway/t_callbacks.py \
 	tests/gateway/t_choice.py \

@@ -159,14 +159,25 @@ class Lists(Case):
             self.assertEqual(found, [task["id"] for task in tasks if wanted.items() <= task.items()], wanted)
 
 
+def read_waits(*waits):
+    """The bodies of those that are over, by their positions."""
+    numbered = [wait | {"n": n, "origin": ""} for n, wait in enumerate(waits)]
+    return {row["n"]: row["body"] for row in db.rows("SELECT * FROM payonce.api_read_waits(%s)", json.dumps(numbered))}
+
+
 class Waits(Case):
-    def check(self, operation, number):
-        """api_ended() names it exactly if the operation no longer says that it runs."""
+    def check(self, operation, number, *, is_own=True):
+        """Both functions name it exactly if the operation no longer says that it runs."""
         what = "jobs" if operation == "getJob" else "tasks"
-        status = api(operation, number=number)["status"]
-        query = "SELECT * FROM payonce.api_ended(ARRAY[%s::bigint], ARRAY[%s::bigint], '')"
+        response = api(operation, number=number)
+        status = response["status"]
+        query = "SELECT * FROM payonce.api_ended(ARRAY[%s::bigint], ARRAY[%s::bigint], '{}')"
         ended = db.rows(query, number, number)[0]
         self.assertEqual(ended[what] == [], status in ("WAITING", "PENDING", "RUNNING", "SUBMITTED"), status)
+        brought = read_waits({what[:-1]: number, "client": "ann"})
+        self.assertEqual(len(brought), len(ended[what]) if is_own else 1, status)
+        if brought and operation == "getTask":
+            self.assertEqual(json.dumps(brought[0]).replace("/payonce/v1", ""), json.dumps(response))
         return status
 
     def test_every_set_of_statuses(self):
@@ -225,25 +236,42 @@ class Waits(Case):
 
     def test_an_order_by_sql(self):
         job = db.execute("SELECT payonce.enqueue_job(%s)", {"steps": {"a": {"kind": "image"}}})
-        self.assertEqual(self.check("getJob", job), "RUNNING")
+        self.assertEqual(self.check("getJob", job, is_own=False), "RUNNING")
         db.execute("SELECT payonce.cancel_job(%s)", job)
         self.assertEqual(self.check("getJob", job), "CANCELED")
 
     def test_what_is_gone_has_ended(self):
-        self.assertEqual(db.text("SELECT * FROM payonce.api_ended('{999999}', '{999998}', '')"), "{999999}|{999998}")
+        self.assertEqual(db.text("SELECT * FROM payonce.api_ended('{999999}', '{999998}', '{}')"), "{999999}|{999998}")
+        gone = read_waits({"task": 999999, "client": "ann"}, {"job": 999998, "client": "ann"})
+        self.assertEqual(gone, {0: None, 1: None})
+
+    def test_an_announced_task_names_its_job_if_that_has_ended(self):
+        job = api("createJob", {"steps": {name: {"kind": "image", "input": {"prompt": name}} for name in "ab"}})
+        lone = api("createTask", {"kind": "image", "input": {}})["id"]
+        for task, named in zip(job["tasks"], ([], [job["id"]]), strict=True):
+            put(task["id"], "SUCCEEDED")
+            ended = db.rows("SELECT * FROM payonce.api_ended('{}', '{}', %s)", f"{{{task['id']},{lone},999999}}")
+            self.assertEqual(ended, [{"tasks": [], "jobs": named}])
+
+    def test_a_large_response_is_left_to_its_operation(self):
+        task = api("createTask", {"kind": "image", "input": {}})["id"]
+        put(task, "SUCCEEDED")
+        db.execute(f"""SET LOCAL session_replication_role = replica; UPDATE payonce.generation_task
+            SET result = '{json.dumps({"output": random.Random(1).randbytes(9000).hex()})}' WHERE id = {task}""")
+        self.assertEqual(read_waits({"task": task, "client": "ann"}), {0: None})
 
     def test_a_new_wait_is_named_unless_its_client_has_ordered_the_task(self):
         own = api("createTask", {"kind": "image", "input": {}})["id"]
         by_sql = int(db.execute("SELECT payonce.enqueue('image', '{}')"))
-        for lines, named in [
-            (f"{own} ann\n", []),
-            (f"{own} ann\n{own} bob\n", [own]),
-            (f"{own} ann b\n", [own]),
-            (f"{own} \n", [own]),
-            (f"{by_sql} ann\n{own} ann\n", [by_sql]),
-        ]:
-            ended = db.rows("SELECT * FROM payonce.api_ended(%s, '{}', %s)", f"{{{own},{by_sql}}}", lines)
-            self.assertEqual(ended, [{"tasks": named, "jobs": []}], lines)
+        job = api("createJob", {"steps": {"a": {"kind": "image"}}})["id"]
+        foreign = [{"task": by_sql, "client": "ann"}]
+        for client in "bob", "ann b", "", None:
+            foreign += [{"task": own, "client": client}, {"job": job, "client": client}]
+        waits = *foreign, {"task": own, "client": "ann"}, {"job": job, "client": "ann"}
+        self.assertEqual(read_waits(*waits), dict.fromkeys(range(len(foreign))))
+        for task in own, by_sql:
+            put(task, "SUCCEEDED")
+        self.assertEqual([n for n, body in read_waits(*waits).items() if body], [len(foreign)])
 
 
 if __name__ == "__main__":

@@ -7,15 +7,18 @@ import http.client
 import json
 import re
 import select
+import signal
 import threading
 import unittest
 import uuid
 
-from harness import installation, processes
+from harness import installation, processes, testcase
 from harness.testcase import TestCase
 from mocks.server import Scripted
 
 LATER = {"kind": "chat", "input": {}, "run_at": "2999-01-01T00:00:00Z"}
+# Such orders can share a statement.  Their kind is held, so they stay queued.
+PLAIN = {"kind": "image", "input": {}}
 # Its customer has a limit of 0, so it stays queued.
 JOB = {"steps": {"a": {"kind": "picture", "input": {"prompt": "a"}}}, "customer": "broke"}
 PROBES = """
@@ -23,6 +26,11 @@ PROBES = """
     CREATE SEQUENCE public.job_reads;
     CREATE SEQUENCE public.task_reads;
     CREATE SEQUENCE public.wait_polls;
+    CREATE SEQUENCE public.wait_reads;
+    CREATE SEQUENCE public.operations;
+    CREATE SEQUENCE public.order_groups;
+    CREATE SEQUENCE public.ignores_polls MINVALUE 0;
+    CREATE TABLE public.ordered (customer text, commit text, prepared bigint, channels bigint);
     CREATE TABLE public.estimate (began_at timestamptz);
     CREATE FUNCTION public.pass_gate() RETURNS void LANGUAGE plpgsql AS $$ BEGIN
         WHILE (SELECT last_value FROM public.gate) = 1 LOOP PERFORM pg_sleep(0.01); END LOOP;
@@ -33,14 +41,26 @@ PROBES = """
     END $$;
     CREATE TRIGGER delay_order BEFORE INSERT ON payonce.generation_task
         FOR EACH ROW WHEN (NEW.customer LIKE 'crowd %') EXECUTE FUNCTION public.delay_order();
+    CREATE FUNCTION public.note_order() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
+        INSERT INTO public.ordered SELECT NEW.customer, current_setting('synchronous_commit'),
+            (SELECT count(*) FROM pg_prepared_statements), (SELECT count(*) FROM pg_listening_channels() c
+            WHERE c = 'payonce_done');
+        RETURN NULL;
+    END $$;
+    CREATE CONSTRAINT TRIGGER note_order AFTER INSERT OR UPDATE OF submit_started_at ON payonce.generation_task
+        INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION public.note_order();
     SELECT payonce.set_customer_limit('broke', 0)"""
 # A statement that each of these functions runs first.
 HOOKS = {
     "api_list": "PERFORM public.pass_gate();",
     "api_estimate": "INSERT INTO public.estimate VALUES (now());",
     "api_job_json": "PERFORM nextval('public.job_reads');",
-    "api_task_json": "PERFORM nextval('public.task_reads');",
-    "api_ended": "PERFORM nextval('public.wait_polls');",
+    "api_row_json": "PERFORM nextval('public.task_reads');",
+    "api_need_object": "PERFORM nextval('public.operations');",
+    "api_order_group": "PERFORM nextval('public.order_groups');",
+    "api_read_waits": "PERFORM nextval('public.wait_reads');",
+    "api_ended": """PERFORM nextval('public.wait_polls');
+        IF (SELECT last_value FROM public.ignores_polls) = 1 THEN p_tasks := '{}'; p_jobs := '{}'; END IF;""",
 }
 
 
@@ -50,7 +70,7 @@ def send(path, body=None, client="ann", **headers):
     if not re.match("/v1/|/healthz|/readyz", path):
         path = "/payonce/v1" + path
     headers |= {"authorization": "Bearer " + site.keys[client], "content-type": "application/json"}
-    if path.endswith(("/tasks", "/jobs")):
+    if path.endswith(("/tasks", "/jobs")) and "dedupe_key" not in (body or {}):
         headers |= {"idempotency-key": uuid.uuid4().hex}
     if path.endswith("/attachments"):
         path += "?customer=ann"
@@ -84,7 +104,7 @@ def is_answered(connection):
 
 
 def count(sequence):
-    return int(db.execute(f"SELECT last_value FROM public.{sequence}"))
+    return int(db.execute(f"SELECT last_value + is_called::int FROM public.{sequence}"))
 
 
 def set_gate(is_closed):
@@ -103,6 +123,15 @@ def disconnect():
     db.execute("SELECT count(pg_terminate_backend(pid, 60000)) FROM pg_stat_activity WHERE usename = 'gateway'")
 
 
+def restart(settings):
+    host.signal()
+    host.supervisor.wait()
+    site.settings = settings
+    host.configure()
+    host.start()
+    host.wait_until_ready()
+
+
 def refusals():
     return int(re.search(r"(?m)^payonce_gateway_overloaded_total (\d+)$", host.payonce("metrics")[1])[1])
 
@@ -115,13 +144,13 @@ class Case(TestCase):
     def log(self):
         return host.log.read_bytes()[self.log_start :].decode()
 
-    def crowd(self, size, seconds):
+    def crowd(self, size, seconds, order=LATER):
         """Orders that take so long each.  The first is held at the gate, and the others wait behind it."""
         self.customer = f"crowd {seconds} {self.id()}"
         set_gate(True)
-        crowd = [send("/tasks", LATER | {"customer": self.customer})]
+        crowd = [send("/tasks", order | {"customer": self.customer})]
         await_gate()
-        return crowd + [send("/tasks", LATER | {"customer": self.customer}) for _ in range(size - 1)]
+        return crowd + [send("/tasks", order | {"customer": self.customer}) for _ in range(size - 1)]
 
     def transactions(self):
         """How many of the crowd's orders each one had."""
@@ -197,6 +226,82 @@ class Turns(Case):
             self.assertEqual(call(path)["status"], "CANCELED")
 
 
+class Groups(Case):
+    def release(self):
+        call("/healthz")
+        set_gate(False)
+
+    def test_a_burst_shares_statements_and_is_durable(self):
+        crowd = self.crowd(100, 0, PLAIN)
+        groups = count("order_groups")
+        self.release()
+        responses = [receive(connection) for connection in crowd]
+        self.assertEqual({(r.status, r.headers["Location"] == r.json["url"]) for r in responses}, {(201, True)})
+        self.assertEqual(len({response.json["id"] for response in responses}), 100)
+        self.assertIn(count("order_groups") - groups, range(4, 50))
+        commits = db.rows("SELECT commit, count(*) FROM public.ordered WHERE customer = %s GROUP BY 1", self.customer)
+        self.assertEqual(commits, [{"commit": "on", "count": 100}])
+
+    def test_each_caller_gets_its_own_task_or_error(self):
+        crowd = self.crowd(1, 0, PLAIN)
+        earlier = {"dedupe_key": self.id(), "customer": "earlier"}
+        orders = [{"customer": str(n)} for n in range(40)]
+        orders[3:3] = earlier, earlier, {"priority": -1}, {"input": 5}, {"kind": "none"}, {"colour": "red"}
+        crowd += [send("/tasks", PLAIN | order, "bob" if n % 7 == 6 else "ann") for n, order in enumerate(orders)]
+        self.release()
+        responses = [receive(connection) for connection in crowd][1:]
+        for order, response in zip(orders, responses, strict=True):
+            expected = (201, order["customer"]) if "customer" in order else (400, None)
+            self.assertEqual((response.status, response.json.get("customer")), expected, response.text)
+        self.assertEqual(responses[3].json["id"], responses[4].json["id"])
+        self.assertEqual(receive(send(f"/tasks/{responses[13].json['id']}")).status, 404)
+        call(f"/tasks/{responses[13].json['id']}", client="bob")
+
+    def test_another_client_overtakes_a_crowd_of_groups(self):
+        """Each of its groups uses up a transaction's time, and the skipped ones stay groups."""
+        crowd = self.crowd(200, 0.01, PLAIN)
+        others = [send("/tasks", PLAIN, "bob") for _ in range(10)]
+        self.release()
+        last = max(receive(connection).json["id"] for connection in others)
+        ordered = [receive(connection).json["id"] for connection in crowd]
+        self.assertLessEqual(sum(task < last for task in ordered), 65)
+        self.assertEqual(max(self.transactions()), 32)
+        self.assertEqual(sum(self.transactions()), 200)
+
+
+class Poolers(Case):
+    def order_and_wait(self):
+        """Returns the state of each session that has ordered or marked a task."""
+        for _ in range(3):
+            task = call("/tasks", PLAIN | {"customer": self.id()})["id"]
+            reads = count("wait_reads")
+            wait = send(f"/tasks/{task}?wait=300")
+            processes.wait(lambda reads=reads: count("wait_reads") > reads, "the wait to begin")
+            db.execute("SELECT payonce.cancel(%s)", task)
+            self.assertEqual(receive(wait).json["status"], "CANCELED")
+            self.assertEqual(receive(chat(**{"x-payonce-customer": self.id()})).status, 200)
+        return db.rows("SELECT prepared, channels FROM public.ordered WHERE customer = %s", self.id())
+
+    def test_direct_connections_prepare(self):
+        sessions = self.order_and_wait()
+        self.assertEqual([session["prepared"] > 0 for session in sessions], [True] * 9)
+
+    def test_a_pooled_session_keeps_nothing(self):
+        testcase.need_programs("pgbouncer")
+        port, ini = processes.free_port(), site.top / "pgbouncer.ini"
+        ini.write_text(
+            f"[databases]\npayonce = {site.cluster.address} user=postgres\n[pgbouncer]\nlisten_addr = 127.0.0.1\n"
+            f"listen_port = {port}\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 1\nunix_socket_dir =\n"
+        )
+        pooler = processes.start("pgbouncer", "-q", ini)
+        self.addCleanup(pooler.wait)
+        self.addCleanup(pooler.send_signal, signal.SIGKILL)
+        processes.wait(lambda: processes.listens(port), "PgBouncer")
+        self.addCleanup(restart, site.settings)
+        restart(site.settings.replace(site.cluster.address, f"host=127.0.0.1 port={port}"))
+        self.assertEqual(self.order_and_wait(), [{"prepared": 0, "channels": 0}] * 9)
+
+
 class Connections(Case):
     def setUp(self):
         super().setUp()
@@ -270,24 +375,22 @@ class Connections(Case):
 
 
 class Waits(Case):
-    def test_a_wait_reads_its_job_only_at_the_start_and_the_end(self):
+    def test_a_wait_reads_its_job_only_at_the_end(self):
         jobs = [call("/jobs", JOB)["id"] for _ in range(30)]
         reads = count("job_reads")
         waits = [send(f"/jobs/00{job}?wait=300") for job in jobs]
-        processes.wait(lambda: count("job_reads") >= reads + 30)
-        polls = count("wait_polls")
-        processes.wait(lambda: count("wait_polls") >= polls + 20)
-        self.assertEqual(count("job_reads"), reads + 30)
+        self.await_polls()
+        self.assertEqual(count("job_reads"), reads)
         db.execute("SELECT payonce.cancel_job(%s)", jobs[0])
         self.assertEqual(receive(waits[0]).json["status"], "CANCELED")
-        self.assertEqual(count("job_reads"), reads + 31)
+        self.assertEqual(count("job_reads"), reads + 1)
         self.assertFalse(any(map(is_answered, waits[1:])))
         for wait in waits:
             wait.close()
 
     def await_polls(self):
         polls = count("wait_polls")
-        processes.wait(lambda: count("wait_polls") >= polls + 5, "the wait to be polled")
+        processes.wait(lambda: count("wait_polls") >= polls + 2, "the wait to be polled")
 
     def test_a_wait_reads_its_task_only_at_the_end(self):
         task = call("/tasks", LATER)["id"]
@@ -299,18 +402,49 @@ class Waits(Case):
         self.assertEqual(receive(wait).json["status"], "CANCELED")
         self.assertEqual(count("task_reads"), reads + 1)
 
-    def test_a_wait_for_an_ended_task_returns_after_its_first_poll(self):
+    def test_a_wait_for_an_ended_task_takes_one_statement(self):
         path = f"/tasks/{call('/tasks', LATER)['id']}"
         call(path + "/cancel", {})
         self.assertEqual(call(path + "?wait=300"), call(path))
-        polls = count("wait_polls")
+        reads, operations = count("wait_reads"), count("operations")
         call(path + "?wait=300")
-        self.assertEqual(count("wait_polls"), polls + 1)
+        self.assertEqual((count("wait_reads"), count("operations")), (reads + 1, operations))
+
+    def test_the_announcement_ends_a_wait_without_a_poll(self):
+        """Also on the connection that follows a lost one."""
+        db.execute("SELECT setval('public.ignores_polls', 1)")
+        self.addCleanup(db.execute, "SELECT setval('public.ignores_polls', 0)")
+        for loses_connection in False, True:
+            tasks, job = [call("/tasks", LATER)["id"] for _ in range(100)], call("/jobs", JOB)["id"]
+            waits = [send(f"/tasks/{task}?wait=300") for task in tasks]
+            job_wait = send(f"/jobs/{job}?wait=300")
+            self.await_polls()
+            if loses_connection:
+                disconnect()
+                call("/tasks", LATER)
+                processes.wait(lambda: call("/tasks?limit=1") and connections() > 1, "a connection for reads")
+                self.await_polls()
+            operations = count("operations")
+            db.execute("SELECT count(payonce.cancel(id)) FROM unnest(%s::bigint[]) id", str(set(tasks)))
+            ended = [receive(wait).json for wait in waits]
+            self.assertEqual([(task["id"], task["status"]) for task in ended], [(n, "CANCELED") for n in tasks])
+            self.assertEqual(count("operations"), operations)
+            db.execute("SELECT payonce.cancel_job(%s)", job)
+            self.assertEqual(receive(job_wait).json["status"], "CANCELED")
+
+    def test_a_poll_finds_an_end_that_was_not_announced(self):
+        task, job = call("/tasks", LATER)["id"], call("/jobs", JOB)
+        waits = [send(f"/tasks/{task}?wait=300"), send(f"/jobs/{job['id']}?wait=300")]
+        self.await_polls()
+        db.execute(f"""SET LOCAL session_replication_role = replica; UPDATE payonce.generation_task
+            SET status = 'CANCELED', reason = 'canceled', finished_at = now()
+            WHERE id IN ({task}, {job["tasks"][0]["id"]})""")
+        self.assertEqual([receive(wait).json["status"] for wait in waits], ["CANCELED"] * 2)
 
     def test_another_client_gets_404_while_the_owner_waits(self):
         path = f"/tasks/{call('/tasks', LATER)['id']}"
         owner = send(path + "?wait=300")
-        for asked in path, "/tasks/999999999":
+        for asked in path, "/tasks/999999999", f"/jobs/{call('/jobs', JOB)['id']}", "/jobs/999999999":
             waited, read = (receive(send(asked + query, client="bob")) for query in ("?wait=300", ""))
             self.assertEqual((waited.status, waited.json), (404, read.json))
         self.await_polls()
@@ -401,6 +535,7 @@ if __name__ == "__main__":
         host = site.add_host("one")
         host.wait_until_ready()
         db.execute(PROBES)
+        host.payonce("hold", "image", "--note", "its tasks stay queued")
         for name, hook in HOOKS.items():
             text = db.execute("SELECT pg_get_functiondef(%s::regproc)", f"payonce.{name}")
             db.execute(text.replace("\nBEGIN\n", f"\nBEGIN\n{hook}\n", 1))

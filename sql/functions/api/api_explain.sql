@@ -34,10 +34,15 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.waiting_explanation(t payonce.generation_task) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	v_hold	text := (SELECT h.reason FROM payonce.kind_hold h WHERE h.kind = t.kind);
-	v_floor	bigint := (SELECT b.max_task_id FROM payonce.barrier b);
-	v_trouble text := payonce.unsent_explanation(t.reason);
+	v_hold		text;
+	v_floor		bigint;
+	v_has_pause	boolean;
+	v_trouble	text := payonce.unsent_explanation(t.reason);
 BEGIN
+	SELECT (SELECT h.reason FROM payonce.kind_hold h WHERE h.kind = t.kind),
+	    (SELECT b.max_task_id FROM payonce.barrier b),
+	    EXISTS (SELECT FROM payonce.kind_pause p WHERE p.kind = t.kind)
+	  INTO v_hold, v_floor, v_has_pause;
 	IF payonce.awaits_order(t) THEN
 		RETURN 'It waits until its order is repeated, because the service''s database was restored.';
 	ELSIF t.reason = 'reserved' THEN
@@ -57,7 +62,7 @@ BEGIN
 	ELSIF v_floor IS NOT NULL AND payonce.is_barred(t, v_floor) THEN
 		RETURN 'It waits while the service recovers from a failover or a restore of its database.';
 	END IF;
-	RETURN coalesce(v_trouble, payonce.pause_explanation(t));
+	RETURN coalesce(v_trouble, CASE WHEN v_has_pause THEN payonce.pause_explanation(t) END);
 END $$;
 
 -- What delays a task that a host has claimed; NULL while all goes well.

@@ -161,6 +161,15 @@ BEGIN
 	RETURN strpos(input_text, '"from": "attachment:') > 0;
 END $$;
 
+-- The value of generation_task.input_json: NULL if the input was written as jsonb prints it.
+-- It is on one line, for JSON Lines output.
+CREATE OR REPLACE FUNCTION payonce.written_input(p_written json, p_printed text) RETURNS json
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	RETURN CASE WHEN p_written::text <> p_printed
+	    THEN replace(replace(p_written::text, E'\n', ''), E'\r', '')::json END;
+END $$;
+
 -- Returns the number of distinct parents.
 CREATE OR REPLACE FUNCTION payonce.add_parents(p_child bigint, p_parents bigint[]) RETURNS int
 LANGUAGE plpgsql AS $$
@@ -225,10 +234,7 @@ BEGIN
 
 	PERFORM payonce.check_numbers();
 	v_is_due := v_at <= clock_timestamp();
-	v_written := CASE WHEN add_task.input_json::text <> v_text
-	    -- on one line, for JSON Lines output
-	    THEN replace(replace(add_task.input_json::text, E'\n', ''),
-	    E'\r', '')::json END;
+	v_written := payonce.written_input(add_task.input_json, v_text);
 	IF v_has_attachments THEN
 		-- The repeat of a purged order must not be reported as an invalid attachment.
 		PERFORM payonce.refuse_purged(ARRAY(SELECT t.id FROM payonce.generation_task t
