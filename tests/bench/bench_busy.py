@@ -22,6 +22,7 @@ import sys
 import time
 
 from harness import installation, processes, testcase
+from harness.distance import DistantServer
 from mocks.server import Scripted
 
 HISTORY, SECONDS, DISTANCE = 30000, 8, 0.020
@@ -268,25 +269,9 @@ async def costs():
     print(f"an empty list by status, divided by a full page: {empty / full:.2f}")
 
 
-async def delay(reader, writer):
-    """Passes each piece on after half the round trip."""
-    loop = asyncio.get_running_loop()
-    with contextlib.suppress(OSError):
-        while piece := await reader.read(1 << 20):
-            loop.call_later(DISTANCE / 2, writer.write, piece)
-    loop.call_later(DISTANCE, writer.close)
-
-
-async def relay(reader, writer):
-    server = await asyncio.open_unix_connection(site.cluster.link / ".s.PGSQL.5432")
-    await asyncio.gather(delay(reader, server[1]), delay(server[0], writer))
-
-
 async def distant():
     """A lone client's bursts.  Compare them with those of the last release."""
-    server = await asyncio.start_server(relay, "127.0.0.1", 0)
-    address = f"host=127.0.0.1 port={server.sockets[0].getsockname()[1]}"
-    site.settings = site.settings.replace(site.cluster.address, address)
+    site.settings = site.settings.replace(site.cluster.address, DistantServer(site.cluster.link, DISTANCE).address)
     far = await asyncio.to_thread(site.add_host, "far")
     await asyncio.to_thread(far.wait_until_ready)
 
@@ -303,7 +288,6 @@ async def distant():
         median = sorted(tallies, key=lambda tally: tally.longest)[1]
         print(f"{count} {title} at once, with the database 20 ms away: {median.longest:.2f} s, with {median.refused()}")
     await asyncio.to_thread(far.kill)
-    await asyncio.sleep(2 * DISTANCE)
 
 
 def add_history():

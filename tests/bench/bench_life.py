@@ -2,11 +2,16 @@
 
 usage: bench_life.py [--quick] [--only ENGINE,...] [PART...]
 
-rate      tasks a second, when each is ordered with a key and awaited through the engine's client
+rate      tasks a second, when each is ordered with a key and awaited through the engine's client,
+          and the time for a lone task
+crowd     the same when 2,000 callers await generations of three seconds, which are polled each second
+shop      payonce's rate with jobs of three steps, and with a limit for each customer
+standby   its rate with a distant synchronous standby
 waiting   the CPU time for a poll and the memory, while 10,000 tasks wait for slow generations
 kills     second charges when the worker is killed during 20 paid calls
 
-By default all three run, in about 20 minutes.  --quick only shows that they work.
+By default all run, in about 30 minutes.  --quick only shows that they work.
+With PREVIOUS set to another build directory, that build runs beside this one.
 It needs root, Node.js 26, npm, tsc and `temporal`, which is conda-forge's temporalio-cli.
 After npm has run, nothing can reach a network.  engines.py and peer/ have each engine's set-up.
 """
@@ -20,11 +25,12 @@ import statistics
 import time
 
 import engines
-from engines import Dbos, Engine, Graphile, Payonce, PayonceBySql, Restate, Temporal
+from engines import Dbos, Engine, Graphile, Payonce, PayonceBySql, Previous, Restate, Temporal
 from harness import offline, processes, testcase
 
-Size = collections.namedtuple("Size", "warm_up_s turn_s turns waiting fill_s")
-FULL, QUICK = Size(20, 5, 3, 10000, 80), Size(1, 1, 1, 100, 5)
+Size = collections.namedtuple("Size", "warm_up_s turn_s turns waiting fill_s crowd_tasks")
+FULL, QUICK = Size(20, 5, 3, 10000, 80, 2 * engines.CROWD), Size(1, 1, 1, 100, 5, 100)
+Turn = collections.namedtuple("Turn", "per_second cpu_ms store_ms longest_s")
 DURABLE = Payonce, Restate, Dbos, Temporal
 # Node.js needs some thousand requests to reach its speed.
 WARM_TASKS = 3000
@@ -32,7 +38,8 @@ KILLED_CALLS = 20
 
 
 def chosen(*classes: type[Engine]) -> list[type[Engine]]:
-    return [c for c in classes if not arguments.only or c.__name__.lower() in arguments.only.split(",")]
+    built = [c for c in classes if Previous.build or not issubclass(c, Previous)]
+    return [c for c in built if not arguments.only or c.__name__.lower() in arguments.only.split(",")]
 
 
 def print_row(*cells: object) -> None:
@@ -43,44 +50,76 @@ def spread(values: list[float], digits: int) -> str:
     return f"{statistics.median(values):.{digits}f} ({min(values):.{digits}f} to {max(values):.{digits}f})"
 
 
-def take_turn(engine: Engine, count: int, in_flight: int) -> tuple[float, float]:
-    """The tasks a second, and the milliseconds of CPU for each."""
-    before, cpu, began = engine.mock(), engine.cpu_seconds(), time.monotonic()
+def take_turn(engine: Engine, count: int, in_flight: int) -> Turn:
+    """The CPU times are those for each task."""
+    before, cpu, store = engine.mock(), engine.cpu_seconds(), engine.cpu_seconds(engine.store)
+    began = time.monotonic()
     engine.run(count, in_flight)
     seconds = time.monotonic() - began
     after = engine.mock()
     for name in "charged_posts", "downloads":
         assert after[name] - before[name] >= count, f"{engine.name}: {after[name] - before[name]} {name} of {count}"
-    return count / seconds, (engine.cpu_seconds() - cpu) * 1000 / count
+    cpu, store = engine.cpu_seconds() - cpu, engine.cpu_seconds(engine.store) - store
+    return Turn(count / seconds, cpu * 1000 / count, store * 1000 / count, engine.longest_ms / 1000)
 
 
 def warm_up(engine: Engine, in_flight: int, seconds: float) -> int:
     """Returns how many tasks make a turn."""
     end, count, done = time.monotonic() + seconds, in_flight, 0
     while True:
-        per_second, _ = take_turn(engine, count, in_flight)
+        per_second = take_turn(engine, count, in_flight).per_second
         done += count
         count = max(in_flight, round(per_second * 2))
         if done >= WARM_TASKS or time.monotonic() > end:
             return max(2 * in_flight, round(per_second * size.turn_s))
 
 
-def rate() -> None:
+def compare(counts: dict[Engine, int], in_flight: int) -> None:
     """By turns, because a virtual machine may be half as fast a minute later."""
-    print_row("engine", "in flight", "tasks a second", "the first ÷ it", "CPU ms a task")
+    turns: dict[Engine, list[Turn]] = {engine: [] for engine in counts}
+    for _ in range(size.turns):
+        for engine, count in counts.items():
+            turns[engine].append(take_turn(engine, count, in_flight))
+    first = next(iter(turns.values()))
+    for engine, own in turns.items():
+        rates, cpu, store, longest = (list(values) for values in zip(*own, strict=True))
+        ratios = [ours.per_second / theirs for ours, theirs in zip(first, rates, strict=True)]
+        figures = spread(rates, 0), spread(ratios, 2), spread(cpu, 1), f"{statistics.median(store):.1f}"
+        print_row(engine.name, in_flight, *figures, f"{max(longest):.2f}", f"{engine.megabytes():.0f}")
+
+
+def measure(classes: list[type[Engine]], flights: tuple[int, ...]) -> None:
+    costs = "CPU ms a task", "in PostgreSQL", "longest wait, s", "MB"
+    print_row("engine", "in flight", "tasks a second", "the first ÷ it", *costs)
     with contextlib.ExitStack() as stack:
-        running = [stack.enter_context(c()) for c in chosen(*DURABLE, PayonceBySql, Graphile)]
-        for in_flight, seconds in zip(engines.FLIGHTS, (size.warm_up_s, size.warm_up_s / 8), strict=True):
-            counts = {engine: warm_up(engine, in_flight, seconds) for engine in running}
-            rates, costs = collections.defaultdict(list), collections.defaultdict(list)
-            for _ in range(size.turns):
+        running = [stack.enter_context(c()) for c in classes]
+        for n, in_flight in enumerate(flights):
+            seconds = size.warm_up_s / (8 if n else 1)
+            if in_flight == engines.CROWD:
                 for engine in running:
-                    per_second, ms = take_turn(engine, counts[engine], in_flight)
-                    rates[engine].append(per_second)
-                    costs[engine].append(ms)
-            for engine in running:
-                ratios = [ours / theirs for ours, theirs in zip(rates[running[0]], rates[engine], strict=True)]
-                print_row(engine.name, in_flight, spread(rates[engine], 0), spread(ratios, 2), spread(costs[engine], 1))
+                    warm_up(engine, engines.FLIGHTS[-1], seconds)
+                compare(dict.fromkeys(running, size.crowd_tasks), in_flight)
+            else:
+                compare({engine: warm_up(engine, in_flight, seconds) for engine in running}, in_flight)
+
+
+def rate() -> None:
+    """The first tasks are also the warm-up, so the lone ones come last.  Orders by SQL have no lone form."""
+    measure(chosen(Payonce, Previous, Restate, Dbos, Temporal), (*engines.FLIGHTS, 1))
+    if by_sql := chosen(PayonceBySql, Graphile):
+        measure(by_sql, engines.FLIGHTS)
+
+
+def crowd() -> None:
+    measure(chosen(Payonce, Previous, Restate, Dbos), (engines.CROWD,))
+
+
+def shop() -> None:
+    measure(chosen(Payonce, engines.Limits, engines.Jobs), engines.FLIGHTS)
+
+
+def standby() -> None:
+    measure(chosen(engines.Standby, engines.PreviousStandby), engines.FLIGHTS)
 
 
 def fill(engine: Engine) -> int:
@@ -134,15 +173,16 @@ def kills() -> None:
 
 
 if __name__ == "__main__":
-    PARTS = {part.__name__: part for part in (rate, waiting, kills)}
+    PARTS = {part.__name__: part for part in (rate, crowd, shop, standby, waiting, kills)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--quick", action="store_true")
+    parser.add_argument("--turns", type=int, default=FULL.turns)
     parser.add_argument("--only", help="names of classes in engines.py, in lower case")
     parser.add_argument("parts", nargs="*", metavar="PART")
     arguments = parser.parse_args()
     if unknown := set(arguments.parts) - set(PARTS):
         parser.error(f"there is no part {unknown.pop()}; choose from {', '.join(PARTS)}")
-    size = QUICK if arguments.quick else FULL
+    size = QUICK if arguments.quick else FULL._replace(turns=arguments.turns)
     testcase.need_programs("node", "npm", "tsc", "temporal")
     if "PAYONCE_OFFLINE" not in os.environ:
         engines.install()

@@ -13,11 +13,13 @@ import urllib.request
 from typing import Any
 
 from harness import installation, postgres, processes, testcase
+from harness.distance import DistantServer
 
 # The install of tests/bench/peer.
 PROGRAMS = pathlib.Path("peer").resolve()
 FLIGHTS = 16, 64
-QUICK_MS, SLOW_MS = 10, 10000
+QUICK_MS, CROWD_MS, SLOW_MS = 10, 1000, 10000
+CROWD, GENERATION_MS = 2000, 3000
 CERTIFICATE = """new='openssl req -x509 -nodes -days 2 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1'
 $new -subj /CN=Authority -keyout ca.key -out ca.pem
 $new -subj /CN=mock -CA ca.pem -CAkey ca.key -keyout - -addext subjectAltName=IP:127.0.0.1 >mock.pem
@@ -56,6 +58,8 @@ class Engine(abc.ABC):
         self.vendor = f"https://127.0.0.1:{self.mock_port}"
         self.cleanups = contextlib.ExitStack()
         self.sessions: set[int] = set()
+        self.store: set[int] = set()  # The session of its PostgreSQL, if it has one.
+        self.longest_ms = 0.0
         self.environment = {
             "PATH": os.environ["PATH"],
             "HOME": str(self.top),
@@ -91,7 +95,8 @@ class Engine(abc.ABC):
         cluster = postgres.Cluster(self.top)
         self.cleanups.callback(cluster.close)
         cluster.create()
-        self.sessions.add(cluster.primary.process.pid)
+        self.store = {cluster.primary.process.pid}
+        self.sessions |= self.store
         self.environment["DATABASE"] = f"postgresql://postgres@localhost/payonce?host={cluster.primary.dir}"
         return cluster.primary.db
 
@@ -116,10 +121,15 @@ class Engine(abc.ABC):
         work = {"count": count, "callers": callers, "wait": wait, "task": task}
         print(json.dumps(work), file=self.application.stdin, flush=True)
         self.expect(self.application, "done")
+        self.longest_ms = float(self.application.stdout.readline())
 
-    def run(self, count: int, in_flight: int) -> None:
-        """Returns when that many tasks have succeeded."""
-        self.order(count, in_flight, wait=True, kind=f"image{in_flight}", every=QUICK_MS)
+    def run(self, count: int, in_flight: int, **task: object) -> None:
+        """Returns when that many tasks have succeeded.  The crowd's take seconds, and the others end at once."""
+        if in_flight == CROWD:
+            task |= {"kind": "crowd", "every": CROWD_MS, "input": {"mock": {"latency_ms": GENERATION_MS}}}
+        else:
+            task |= {"kind": f"image{max(in_flight, FLIGHTS[0])}", "every": QUICK_MS}
+        self.order(count, in_flight, wait=True, **task)
 
     def kill_worker(self) -> None:
         self.worker.kill()
@@ -135,10 +145,10 @@ class Engine(abc.ABC):
     def mock(self, path: str = "summary", body: dict[str, Any] | None = None) -> Any:  # noqa: ANN401
         return json.loads(fetch(f"http://127.0.0.1:{self.mock_port}/_mock/{path}", body))
 
-    def cpu_seconds(self) -> float:
-        """Of all its processes, also of the application and of children that have ended."""
+    def cpu_seconds(self, sessions: set[int] | None = None) -> float:
+        """By default of all its processes, also of the application and of children that have ended."""
         ticks = 0
-        for process in processes.family(self.sessions):
+        for process in processes.family(self.sessions if sessions is None else sessions):
             with contextlib.suppress(OSError):
                 ticks += sum(map(int, processes.read_proc(process.pid, "stat").rpartition(")")[2].split()[11:15]))
         return ticks / os.sysconf("SC_CLK_TCK")
@@ -159,6 +169,7 @@ def drain(db: postgres.Session, is_left: str) -> None:
 
 class Payonce(Engine):
     name = "payonce"
+    build, more_settings = ".", ""
 
     def provider(self, name: str, interval_ms: int) -> str:
         """fal.conf with only the mock's address.  Like the peers, it polls instead of reading a stream."""
@@ -174,7 +185,7 @@ class Payonce(Engine):
             upload {{ url = '/upload' }}  quote {{ url = '/quote' }}  gateway {{ free = {{}} }} }}"""
 
     def start(self) -> None:
-        self.site = site = installation.Installation(".", clients=["shop"])
+        self.site = site = installation.Installation(self.build, clients=["shop"])
         self.cleanups.callback(site.close, keep=False)
         site.providers, site.secrets = [], {"fal": "mock-key"}
         site.install()
@@ -184,6 +195,9 @@ class Payonce(Engine):
             f'providers = {{"{site.top}/providers/*.conf"}}',
             self.provider("fal", QUICK_MS),
             self.provider("slow_fal", SLOW_MS),
+            self.provider("crowd_fal", CROWD_MS),
+            f'kind crowd {{ provider = crowd_fal  model = "fal-ai/flux/dev"  concurrency = {CROWD} }}',
+            self.more_settings,
             'kind slow { provider = slow_fal  model = "fal-ai/flux/dev"  concurrency = 10000 }',
         ]
         lines += [f'kind image{n} {{ provider = fal  model = "fal-ai/flux/dev"  concurrency = {n} }}' for n in FLIGHTS]
@@ -191,7 +205,8 @@ class Payonce(Engine):
         site.create()
         self.host = site.add_host("host")
         self.host.wait_until_ready()
-        self.sessions |= {site.cluster.primary.process.pid, self.host.supervisor.pid}
+        self.store = {site.cluster.primary.process.pid}
+        self.sessions |= self.store | {self.host.supervisor.pid}
         self.environment |= {"PORT": str(self.host.port), "KEY": site.keys["shop"]}
         self.application = self.node("caller.mjs", "payonce")
 
@@ -206,6 +221,45 @@ class Payonce(Engine):
 
     def delivered(self) -> int:
         return self.count("SUCCEEDED")
+
+
+class Previous(Payonce):
+    name = "the build in $PREVIOUS"
+    build = os.environ.get("PREVIOUS", "")
+
+
+class Limits(Payonce):
+    name = "payonce, 100 customers with limits"
+    more_settings = 'budget member { limit = 100000  per = month  estimate = 0.025  of = {"customer:*"} }'
+
+    def run(self, count: int, in_flight: int) -> None:
+        super().run(count, in_flight, customers=100)
+
+
+class Jobs(Payonce):
+    name = "payonce, jobs of three steps"
+    steps = 3
+
+    def run(self, count: int, in_flight: int) -> None:
+        super().run(-(-count // self.steps), in_flight, steps=self.steps)
+
+
+class Standby(Payonce):
+    name = "payonce, synchronous standby 20 ms away"
+
+    def start(self) -> None:
+        super().start()
+        cluster = self.site.cluster
+        cluster.build_standby()
+        address = DistantServer(cluster.primary.dir, 0.020).address
+        cluster.standby.admin.execute(f"ALTER SYSTEM SET primary_conninfo = '{address} user=postgres'")
+        cluster.standby.stop()
+        cluster.standby.start()
+        cluster.make_synchronous()
+
+
+class PreviousStandby(Standby, Previous):
+    name = "the build in $PREVIOUS, with that standby"
 
 
 class PayonceBySql(Payonce):

@@ -5,7 +5,7 @@ import { awaitResult, download, isDone, result, submit } from './work.mjs';
 
 /** @param {restate.Context} context  @param {import('./work.mjs').Order} order  @param {number} every */
 async function awaitDurably(context, order, every) {
-	if (every < 1000)
+	if (every <= 1000)
 		return context.run('result', () => awaitResult(order, every));
 	// By default Restate aborts a long step, and it advises durable sleeps instead.
 	do

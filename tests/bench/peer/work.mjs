@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * `every` is the poll interval in ms.  `once` allows one attempt.
- * @typedef {{id: string, kind: string, input: object, every: number, once?: boolean}} Task
+ * Only payonce knows `customers`, the number of those who order, and `steps`, the length of a job.
+ * @typedef {{id: string, kind: string, input: object, every: number, once?: boolean, customers?: number, steps?: number}} Task
  * @typedef {{status_url: string, response_url: string}} Order
  */
 
