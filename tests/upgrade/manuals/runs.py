@@ -5,7 +5,7 @@ import os
 import shutil
 import unittest
 
-from harness import processes, tutorial
+from harness import account, processes, tutorial
 
 from .examples import CHAT, SANDBOX, example, has, in_sandbox, same
 from .released import Described, Page
@@ -48,7 +48,7 @@ def run_in_the_sandbox(m, zoo, start, environment):
     words = zoo.partition("/draw ")[2].split()
     with in_sandbox(m, start, environment) as sh:
         for counts in (0, len(words)), (len(words), 0):
-            same(tutorial.home.counts(sh(zoo)), counts)
+            same(account.counts(sh(zoo)), counts)
     rows = map(json.loads, (m.dir / "box/ledger.jsonl").read_text().splitlines())
     same(len({row["request_id"] for row in rows if float(row["charged"]) > 0}), len(words))
     for word in words:
@@ -116,7 +116,7 @@ def run_with_fal(m, text):
     for counts in (0, 1), (1, 0):
         output = m.sh(f"payonce run open -- {node} draw.cjs")
         has(output, "^images: 1$")
-        same(tutorial.home.counts(output), counts)
+        same(account.counts(output), counts)
     for header in "x-api-key:", "Authorization: Key", "Authorization: Token":
         has(
             m.sh(
@@ -142,7 +142,7 @@ def run_with_fal(m, text):
     for counts in (0, 1), (1, 0):
         output = m.sh(f"PAYONCE_KEY={key} payonce run keyed -- {node} draw.cjs")
         has(output, "^images: 1$")
-        same((tutorial.home.counts(output), len(m.charges())), (counts, 3))
+        same((account.counts(output), len(m.charges())), (counts, 3))
 
 
 @example(Page("doc/TUTORIAL.md"))
