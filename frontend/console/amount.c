@@ -2,7 +2,9 @@
  * amount.c - an amount that a person enters: its field, the confirmation of an
  * unusual one, and its correction.
  */
+#include "common/choice.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/console/console.h"
 #include "frontend/lib/report/entered.h"
@@ -30,12 +32,12 @@ read_total(struct page *p, const char *ids, struct entered_total *ret)
 void
 amount_field(struct page *p, const char *ids, bool is_required)
 {
-	struct entered_total	 e;
+	struct entered_total e;
 
 	html_put(p, "<label>What was billed%s<input name=\"cost\" value=\"%s\" "
 	    "inputmode=\"decimal\" maxlength=\"40\" placeholder=\"0.03\"%s>"
-	    "</label>", is_required ? "" : " for each, if you know it",
-	    html_field(p, "cost"), is_required ? " required" : "");
+	    "</label>", text_if(!is_required, " for each, if you know it"),
+	    html_field(p, "cost"), text_if(is_required, " required"));
 	if (!read_total(p, ids, &e) || e.warning[0] == '\0')
 		return;
 	html_put(p, "<p class=\"alarm\">%s <label><input type=\"checkbox\" "
@@ -57,11 +59,11 @@ amount_is_agreed(struct page *p, const char *ids)
 void
 amount_buttons(struct page *p, const char *task)
 {
-	PGresult	*res = html_query(p, entered_sql, 2,
-			    (const char *[]){ task, NULL });
+	SCOPED_ROWS PGresult *res = html_query(p, entered_sql, 2,
+	    (const char *[]){ task, NULL });
 
 	for (int i = 0; i < PQntuples(res); i++) {
-		const char	*attempt = db_text(res, i, "attempt");
+		const char *attempt = db_text(res, i, "attempt");
 
 		html_form(p, "/confirm");
 		html_put(p, "<input type=\"hidden\" name=\"id\" "
@@ -73,15 +75,14 @@ amount_buttons(struct page *p, const char *task)
 		    "correct\">Correct the amount</button></p></form>",
 		    attempt);
 	}
-	PQclear(res);
 }
 
 bool
 amount_present(struct page *p, const struct shown *t)
 {
-	PGresult	*res = html_query(p, entered_sql, 2,
-			    (const char *[]){ t->id, t->attempt });
-	const bool	 is_found = PQntuples(res) > 0;
+	SCOPED_ROWS PGresult *res = html_query(p, entered_sql, 2,
+	    (const char *[]){ t->id, t->attempt });
+	const bool is_found = PQntuples(res) > 0;
 
 	html_put(p, "<p class=\"big\">Attempt %s of <a href=\"/task/%s\">#%s"
 	    "</a> has ", t->attempt, t->id, t->id);
@@ -92,6 +93,5 @@ amount_present(struct page *p, const struct shown *t)
 		html_put(p, "no entered amount");
 	html_put(p, " in the books</p><input type=\"hidden\" name=\"id\" value="
 	    "\"%s.%s\">", t->id, t->attempt);
-	PQclear(res);
 	return is_found;
 }

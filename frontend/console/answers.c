@@ -3,8 +3,9 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/jtext.h"
-#include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/console/console.h"
 #include "frontend/lib/report/progress.h"
 #include "sql/queries.h"
@@ -12,32 +13,31 @@
 static void
 put_cells(struct page *p, const char *json, bool is_title)
 {
-	struct jtext_iter	 it;
-	struct jtext		 value;
-	struct buf		 clean;
+	SCOPED_BUF struct buf clean = { .max = 4 << 20 };
+	struct jtext_iter it;
+	struct jtext value;
 
-	buf_init(&clean, 4 << 20);
 	p->is_short |= jtext_clean(json, strlen(json), &clean) != 0;
 	jtext_iter_init(&it, jtext_of(&clean));
 	while (!p->is_short && jtext_iter_next(&it, NULL, &value)) {
-		char	*text = NULL;
+		SCOPED_TEXT char *text = NULL;
 
 		if (jtext_type(value) == JTEXT_STRING)
 			p->is_short |= jtext_dup_text(value, &text) != 0;
-		html_put(p, is_title ? "<th>%s</th>" :
-		    "<td class=\"answer\">%s</td>", text);
-		mem_free(text);
+		if (is_title)
+			html_put(p, "<th>%s</th>", text);
+		else
+			html_put(p, "<td class=\"answer\">%s</td>", text);
 	}
-	buf_done(&clean);
 }
 
 static void
 put_row(struct page *p, const PGresult *res, int i)
 {
-	const char	*id = db_text(res, i, "id");
-	const char	*fault = db_text(res, i, "fault");
-	const char	*status = words_status(db_text(res, i, "status"));
-	char		 cost[80];
+	const char *id = db_text(res, i, "id");
+	const char *fault = db_text(res, i, "fault");
+	const char *status = words_status(db_text(res, i, "status"));
+	char cost[80];
 
 	tasks_cost(res, i, cost, sizeof(cost));
 	html_put(p, "<tr><th>");
@@ -45,8 +45,8 @@ put_row(struct page *p, const PGresult *res, int i)
 	html_put(p, "<a href=\"/task/%s\">%s</a></th><td class=\"what dim\">%s"
 	    "</td>", id, db_text(res, i, "name"), db_text(res, i, "prompt"));
 	put_cells(p, db_text(res, i, "cells"), false);
-	html_put(p, "<td><span class=\"status %s\">%s</span>", fault != NULL ?
-	    "failed" : status, fault != NULL ? fault : status);
+	html_put(p, "<td><span class=\"status %s\">%s</span>",
+	    fault != NULL ? "failed" : status, text_or(fault, status));
 	if (fault != NULL || strcmp(status, "succeeded") != 0)
 		html_put(p, "<p class=\"dim\">%s</p>", db_text(res, i, "why"));
 	html_put(p, "</td>");
@@ -57,14 +57,14 @@ put_row(struct page *p, const PGresult *res, int i)
 PGresult *
 answers_table(struct page *p, const char *const *params, int most)
 {
-	PGresult	*fields = html_query(p, sql_answer_fields, 1, params);
-	PGresult	*res;
-
-	if (PQntuples(fields) == 0 ||
-	    (res = html_query(p, sql_answer_rows, 3, params)) == NULL) {
-		PQclear(fields);
+	SCOPED_ROWS PGresult *fields = html_query(p, sql_answer_fields, 1,
+	    params);
+	if (PQntuples(fields) == 0)
 		return NULL;
-	}
+
+	PGresult *res = html_query(p, sql_answer_rows, 3, params);
+	if (res == NULL)
+		return NULL;
 	html_put(p, "<div class=\"wide\"><table class=\"answers\"><thead><tr>"
 	    "<th>Row</th><th>Prompt</th>");
 	put_cells(p, db_text(fields, 0, "titles"), true);
@@ -73,6 +73,5 @@ answers_table(struct page *p, const char *const *params, int most)
 	for (int i = 0; i < PQntuples(res) && i < most; i++)
 		put_row(p, res, i);
 	html_put(p, "</tbody></table></div>");
-	PQclear(fields);
 	return res;
 }

@@ -6,8 +6,9 @@
  */
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/console/console.h"
 #include "frontend/lib/report/progress.h"
@@ -57,15 +58,15 @@ bulk_selection_end(struct page *p)
 static int
 list_skipped(struct page *p, const PGresult *res)
 {
-	int	 skipped = 0;
+	int skipped = 0;
 
 	html_put(p, "<ul>");
 	for (int i = 0; i < PQntuples(res); i++) {
-		const char	*why = db_text(res, i, "refusal");
+		const char *why = db_text(res, i, "refusal");
 
 		if (!db_bool(res, i, "is_new") && skipped++ < NOTES_SHOWN)
 			html_task_note(p, db_text(res, i, "task_id"),
-			    why != NULL ? why : "already retried");
+			    text_or(why, "already retried"));
 	}
 	if (skipped > NOTES_SHOWN)
 		html_put(p, "<li>and %d more</li>", skipped - NOTES_SHOWN);
@@ -77,8 +78,8 @@ list_skipped(struct page *p, const PGresult *res)
 static void
 confirm_retry(struct page *p, const PGresult *chosen)
 {
-	struct retry_plan	 plan = { .tasks = NULL };
-	char			 text[SUMMARY_MAX];
+	struct retry_plan plan = {};
+	char text[SUMMARY_MAX];
 
 	if (quote_retry(&p->console->actor, db_text(chosen, 0, "ids"),
 	    &plan) != 0) {
@@ -113,7 +114,6 @@ is_retry(const struct page *p)
 	return text_is_same(html_field(p, "action"), "retry");
 }
 
-/* Call selection_done() in either case. */
 static bool
 read_form(struct page *p, struct selection *ret)
 {
@@ -149,40 +149,63 @@ is_job_retried(struct page *p)
 	return PQntuples(res) > 0;
 }
 
+static const char *
+title_of(const struct page *p)
+{
+	return is_retry(p) ? "Retry" : "Cancel";
+}
+
+/* The page to go back to; chosen may be NULL. */
+static const char *
+way_back(const PGresult *chosen)
+{
+	if (chosen == NULL)
+		return "/find";
+	return db_text(chosen, 0, "back");
+}
+
+static void
+put_question(struct page *p, const PGresult *chosen)
+{
+	const bool has_tasks = chosen != NULL && db_i64(chosen, 0, "n", 0) != 0;
+
+	if (has_tasks && is_retry(p))
+		confirm_retry(p, chosen);
+	else if (has_tasks)
+		confirm_cancel(p, chosen);
+	else if (is_job_retried(p))
+		html_put(p, "<p>The tasks of this job have already been "
+		    "retried.</p>");
+	else
+		html_put(p, "<p>No task is selected.</p>");
+}
+
 int
 bulk_confirm(struct page *p)
 {
-	struct selection	 s;
-	const bool		 is_valid = read_form(p, &s);
-	PGresult		*chosen = NULL;
+	SCOPED(selection_done) struct selection s = {};
+	SCOPED_ROWS PGresult *chosen = NULL;
+	const bool is_valid = read_form(p, &s);
 
-	html_begin(p, "", is_retry(p) ? "Retry" : "Cancel");
+	html_begin(p, "", title_of(p));
 	html_put(p, "<section class=\"card\">");
 	if (is_valid) {
-		char	*ids = selection_check(p, &s, html_field(p, "action"));
+		SCOPED_TEXT char *ids = selection_check(p, &s,
+		    html_field(p, "action"));
 
 		chosen = choose(p, ids);
-		mem_free(ids);
 	}
 	html_form(p, "/tasks");
 	html_put(p, "<input type=\"hidden\" name=\"confirmed\" value=\"yes\">");
-	if (!is_valid)
+	if (is_valid)
+		put_question(p, chosen);
+	else
 		html_put(p, "<p>The form names no action, or a task without "
 		    "its attempt. Open the page again.</p>");
-	else if (chosen == NULL || db_i64(chosen, 0, "n", 0) == 0)
-		html_put(p, is_job_retried(p) ? "<p>The tasks of this job have "
-		    "already been retried.</p>" :
-		    "<p>No task is selected.</p>");
-	else if (is_retry(p))
-		confirm_retry(p, chosen);
-	else
-		confirm_cancel(p, chosen);
 	html_put(p, "</form><p>");
-	html_back(p, chosen != NULL ? db_text(chosen, 0, "back") : "/find");
+	html_back(p, way_back(chosen));
 	html_put(p, "</p></section>");
 	html_end(p);
-	PQclear(chosen);
-	selection_done(&s);
 	return is_valid ? 200 : 400;
 }
 
@@ -211,9 +234,9 @@ put_result(struct page *p, const PGresult *res)
 static int
 act(struct page *p, const struct selection *s)
 {
-	const char	*params[] = { buf_text(&s->ids), buf_text(&s->attempts),
-			    p->account->name, html_field(p, "note") };
-	PGresult	*res, *chosen;
+	const char *params[] = { buf_text(&s->ids), buf_text(&s->attempts),
+	    p->account->name, html_field(p, "note") };
+	SCOPED_ROWS PGresult *res = NULL;
 
 	if (is_retry(p))
 		res = db_query(&p->console->actor, retry_sql, 4, params);
@@ -224,30 +247,25 @@ act(struct page *p, const struct selection *s)
 		return kept_redirect(p, "/tasks/", "The database did not "
 		    "confirm that; the log of the console says why. Submitting "
 		    "it again does nothing twice.");
-	chosen = choose(p, buf_text(&s->ids));
+
+	SCOPED_ROWS PGresult *chosen = choose(p, buf_text(&s->ids));
 	p->is_result = true;
-	html_begin(p, "", is_retry(p) ? "Retry" : "Cancel");
+	html_begin(p, "", title_of(p));
 	html_put(p, "<section class=\"card\">");
 	put_result(p, res);
 	html_put(p, "<p><a href=\"%s\">Back</a></p></section>",
-	    chosen != NULL ? db_text(chosen, 0, "back") : "/find");
+	    way_back(chosen));
 	html_end(p);
-	PQclear(chosen);
-	PQclear(res);
 	return 200;
 }
 
 int
 bulk_act(struct page *p)
 {
-	struct selection	 s;
-	const bool		 is_valid = read_form(p, &s);
-	int			 status;
+	SCOPED(selection_done) struct selection s = {};
 
-	if (is_valid && s.count > 0 && html_field(p, "confirmed") != NULL)
-		status = act(p, &s);
-	else
-		status = kept_redirect(p, "/tasks/", NULL);
-	selection_done(&s);
-	return status;
+	if (read_form(p, &s) && s.count > 0 &&
+	    html_field(p, "confirmed") != NULL)
+		return act(p, &s);
+	return kept_redirect(p, "/tasks/", NULL);
 }

@@ -2,10 +2,12 @@
  * decision.c - a decision about parked tasks, in two steps: a page that says
  * what it means in money, and the order itself.
  */
+#include <stdcountof.h>
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/console/console.h"
 #include "frontend/lib/report/causes.h"
@@ -38,11 +40,8 @@ static const struct action {
 static const struct action *
 action_find(const char *name)
 {
-	size_t	 i;
-
-	for (i = 0; name != NULL && i < sizeof(actions) / sizeof(actions[0]);
-	    i++)
-		if (strcmp(actions[i].name, name) == 0)
+	for (size_t i = 0; i < countof(actions); i++)
+		if (text_is_same(actions[i].name, name))
 			return &actions[i];
 	return NULL;
 }
@@ -80,13 +79,13 @@ read_action(const struct page *p, bool *ret_is_found)
 static int64_t
 put_stake(struct page *p, const PGresult *res, bool is_bought)
 {
-	int64_t	 sending = 0, unpriced = 0;
-	int	 i;
+	int64_t sending = 0, unpriced = 0;
 
 	html_put(p, "<p class=\"big\">");
-	for (i = 0; i < PQntuples(res); i++) {
-		html_put(p, "%s%s task%s", i > 0 ? ", " : "", db_text(res, i,
-		    "tasks"), db_i64(res, i, "tasks", 0) == 1 ? "" : "s");
+	for (int i = 0; i < PQntuples(res); i++) {
+		html_put(p, "%s%s task%s", text_if(i > 0, ", "),
+		    db_text(res, i, "tasks"),
+		    plural_s(db_i64(res, i, "tasks", 0)));
 		if (db_text(res, i, "cost") != NULL) {
 			html_put(p, is_bought ? " for about " : ", about ");
 			html_money(p, db_text(res, i, "cost"), db_text(res, i,
@@ -106,7 +105,7 @@ put_stake(struct page *p, const PGresult *res, bool is_bought)
 static void
 put_wait(struct page *p, const PGresult *res, int64_t sending)
 {
-	int64_t	 tasks = 0;
+	int64_t tasks = 0;
 
 	for (int i = 0; i < PQntuples(res); i++)
 		tasks += db_i64(res, i, "tasks", 0);
@@ -115,8 +114,8 @@ put_wait(struct page *p, const PGresult *res, int64_t sending)
 	    "reload this page then. <label><input type=\"checkbox\" "
 	    "name=\"force\" value=\"yes\"%s%s> Send them now: I know that it "
 	    "may pay twice.</label></p>", (int)sending,
-	    db_text(res, 0, "until"), sending == tasks ? " required" : "",
-	    html_field(p, "force") != NULL ? " checked" : "");
+	    db_text(res, 0, "until"), text_if(sending == tasks, " required"),
+	    text_if(html_field(p, "force") != NULL, " checked"));
 }
 
 static void
@@ -163,14 +162,14 @@ static void
 put_form(struct page *p, const struct action *a, const struct selection *s,
     const char *ids, bool is_found)
 {
-	const char	*params[] = { ids, is_found ? "t" : "f" };
-	const bool	 is_bought = strcmp(a->name, "requeue") == 0;
-	PGresult	*res = html_query(p, sql_parked_stake, 2, params);
-	int64_t		 sending;
+	const char *params[] = { ids, bool_param(is_found) };
+	const bool is_bought = strcmp(a->name, "requeue") == 0;
+	SCOPED_ROWS PGresult *res = html_query(p, sql_parked_stake, 2, params);
 
 	html_put(p, "<section class=\"card\">");
 	html_form(p, "/decide");
-	sending = put_stake(p, res, is_bought);
+
+	const int64_t sending = put_stake(p, res, is_bought);
 	selection_list(p, ids, false);
 	if (sending > 0 && is_bought)
 		put_wait(p, res, sending);
@@ -178,7 +177,6 @@ put_form(struct page *p, const struct action *a, const struct selection *s,
 		put_entered_ids(p, s);
 	put_fields(p, a, ids);
 	put_end(p, is_bought ? "costs" : "main", a->title);
-	PQclear(res);
 }
 
 static void
@@ -201,12 +199,11 @@ put_correction(struct page *p, const struct action *a,
 int
 decision_confirm(struct page *p)
 {
-	bool			 is_found;
-	const struct action	*a = read_action(p, &is_found);
-	struct selection	 s;
-	const bool		 is_read = selection_read(p, is_found, &s);
-	const bool		 is_valid = is_read && a != NULL;
-	char			*ids = NULL;
+	bool is_found;
+	const struct action *a = read_action(p, &is_found);
+	SCOPED(selection_done) struct selection s = {};
+	const bool is_valid = selection_read(p, is_found, &s) && a != NULL;
+	SCOPED_TEXT char *ids = NULL;
 
 	html_begin(p, "/", is_valid ? a->title : "Nothing was done");
 	if (is_valid && s.entered > 0)
@@ -221,7 +218,7 @@ decision_confirm(struct page *p)
 		    "</p>");
 	else if (s.count == 0)
 		html_put(p, "<p>No%s task is ticked.</p>",
-		    s.entered > 0 ? " other" : "");
+		    text_if(s.entered > 0, " other"));
 	else if (!is_undoing(a))
 		ids = selection_check(p, &s, html_field(p, "action"));
 	if (ids != NULL)
@@ -231,8 +228,6 @@ decision_confirm(struct page *p)
 	else
 		html_back(p, "/");
 	html_end(p);
-	mem_free(ids);
-	selection_done(&s);
 	return is_valid ? 200 : 400;
 }
 
@@ -242,47 +237,40 @@ enum outcome { DECIDED, REPEATED, REFUSED, OUTCOME_MAX };
 static bool
 put_earlier_decision(struct page *p, const struct shown *t)
 {
-	char		 id[32], attempt[16];
-	const char	*params[] = { id, attempt, "decide" };
-	PGresult	*res;
-	bool		 is_repeat;
+	char id[32], attempt[16];
 
 	(void)snprintf(id, sizeof(id), "{%s}", t->id);
 	(void)snprintf(attempt, sizeof(attempt), "{%s}", t->attempt);
-	res = html_query(p, sql_selection_check, 3, params);
-	is_repeat = PQntuples(res) > 1 && db_bool(res, 1, "is_repeat");
-	if (is_repeat)
-		html_task_note(p, t->id, db_text(res, 1, "why"));
-	PQclear(res);
-	return is_repeat;
+
+	SCOPED_ROWS PGresult *res = html_query(p, sql_selection_check, 3,
+	    (const char *[]){ id, attempt, "decide" });
+	if (PQntuples(res) <= 1 || !db_bool(res, 1, "is_repeat"))
+		return false;
+	html_task_note(p, t->id, db_text(res, 1, "why"));
+	return true;
 }
 
 static enum outcome
 decide(struct page *p, const struct action *a, const struct shown *t)
 {
-	const char	*force = html_field(p, "force") != NULL ? "t" : "f";
-	const char	*params[] = { t->id, a->name, p->account->name,
-			    html_field(p, "note"), t->request_id, force,
-			    html_field(p, "cost"), t->attempt };
-	PGresult	*res = db_try(&p->console->actor, "SELECT "
-			    "payonce.resolve($1::bigint, $2::text, $3::text, "
-			    "$4::text, request_id => $5::text, force => "
-			    "$6::boolean, cost => $7::numeric, attempt => "
-			    "$8::int)", 8, params);
-	const char	*why = db_refusal(res);
-	enum outcome	 outcome = REFUSED;
+	const char *force = bool_param(html_field(p, "force") != NULL);
+	const char *params[] = { t->id, a->name, p->account->name,
+	    html_field(p, "note"), t->request_id, force, html_field(p, "cost"),
+	    t->attempt };
+	SCOPED_ROWS PGresult *res = db_try(&p->console->actor, "SELECT "
+	    "payonce.resolve($1::bigint, $2::text, $3::text, $4::text, "
+	    "request_id => $5::text, force => $6::boolean, "
+	    "cost => $7::numeric, attempt => $8::int)", 8, params);
 
 	if (PQresultStatus(res) == PGRES_TUPLES_OK)
-		outcome = DECIDED;
-	else if (why == NULL)
-		html_task_note(p, t->id, "the connection to the database was "
-		    "lost; look at the task before you decide again");
-	else if (!is_undoing(a) && put_earlier_decision(p, t))
-		outcome = REPEATED;
-	else
-		html_task_note(p, t->id, why);
-	PQclear(res);
-	return outcome;
+		return DECIDED;
+
+	const char *why = db_refusal(res);
+	if (why != NULL && !is_undoing(a) && put_earlier_decision(p, t))
+		return REPEATED;
+	html_task_note(p, t->id, text_or(why, "the connection to the database "
+	    "was lost; look at the task before you decide again"));
+	return REFUSED;
 }
 
 static void
@@ -329,19 +317,19 @@ decide_all(struct page *p, const struct action *a, const struct selection *s,
 static void
 put_left(struct page *p, const PGresult *res, const struct search_miss *miss)
 {
-	const char	*id;
-	int		 n = 0;
+	int n = 0;
 
 	for (int i = 0; i < PQntuples(res); i++)
 		n += strcmp(db_text(res, i, "outcome"), miss->outcome) == 0;
 	if (n == 0)
 		return;
 	html_put(p, "<p>%d left, %s:", n, miss->why);
-	for (int i = 0; i < PQntuples(res); i++)
-		if (strcmp(db_text(res, i, "outcome"), miss->outcome) == 0) {
-			id = db_text(res, i, "id");
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *id = db_text(res, i, "id");
+
+		if (strcmp(db_text(res, i, "outcome"), miss->outcome) == 0)
 			html_put(p, " <a href=\"/task/%s\">#%s</a>", id, id);
-		}
+	}
 	html_put(p, "</p>");
 }
 
@@ -349,11 +337,6 @@ put_left(struct page *p, const PGresult *res, const struct search_miss *miss)
 static void
 search(struct page *p, const struct selection *s)
 {
-	const char	*params[] = { p->found, p->account->name,
-			    html_field(p, "note") };
-	PGresult	*res;
-	int		 n = 0;
-
 	p->search = selection_check(p, s, "search");
 	if (p->search == NULL)
 		return;
@@ -363,16 +346,20 @@ search(struct page *p, const struct selection *s)
 		    "same.</p>");
 		return;
 	}
-	res = db_query(&p->console->actor, "SELECT * FROM payonce.adopt_found("
-	    "$1, $2, $3)", 3, params);
+
+	const char *params[] = { p->found, p->account->name,
+	    html_field(p, "note") };
+	SCOPED_ROWS PGresult *res = db_query(&p->console->actor,
+	    "SELECT * FROM payonce.adopt_found($1, $2, $3)", 3, params);
+	int n = 0;
+
 	p->is_unanswered |= res == NULL;
 	for (int i = 0; i < PQntuples(res); i++)
 		n += strcmp(db_text(res, i, "outcome"), "adopted") == 0;
 	html_put(p, "<p class=\"big\">%d task%s found and adopted</p>", n,
-	    n == 1 ? "" : "s");
+	    plural_s(n));
 	for (size_t i = 0; search_misses[i].outcome != NULL; i++)
 		put_left(p, res, &search_misses[i]);
-	PQclear(res);
 }
 
 /* What is wrong with the typed fields; NULL if nothing is. */
@@ -393,20 +380,18 @@ check_fields(const struct page *p)
 int
 decision_act(struct page *p)
 {
-	bool			 is_found;
-	const struct action	*a = read_action(p, &is_found);
-	const char		*problem = check_fields(p);
-	struct selection	 s;
-	const bool		 is_read = selection_read(p, is_found, &s);
+	bool is_found;
+	const struct action *a = read_action(p, &is_found);
+	const char *problem = check_fields(p);
+	SCOPED(selection_done) struct selection s = {};
+	const bool is_read = selection_read(p, is_found, &s);
 
 	if (is_read && problem == NULL &&
 	    !amount_is_agreed(p, buf_text(&s.ids)))
 		problem = "Nothing was decided: check the amount, and correct "
 		    "or confirm it.";
-	if (!is_read || s.count == 0 || a == NULL || problem != NULL) {
-		selection_done(&s);
+	if (!is_read || s.count == 0 || a == NULL || problem != NULL)
 		return kept_redirect(p, "/confirm/", problem);
-	}
 	p->is_result = true;
 	if (strcmp(a->name, "search") == 0)
 		search(p, &s);
@@ -415,6 +400,5 @@ decision_act(struct page *p)
 	html_begin_late(p, "/", a->title);
 	html_put(p, "<p><a href=\"/\">What else waits</a></p>");
 	html_end(p);
-	selection_done(&s);
 	return 200;
 }

@@ -4,6 +4,7 @@
  * An id that the provider denies is withdrawn (entered_id.sql).  This list has
  * the others, such as those whose polls fail or have not begun.
  */
+#include "common/scope.h"
 #include "frontend/console/console.h"
 
 static const char	entered_sql[] =
@@ -41,24 +42,21 @@ put_task(struct page *p, const PGresult *res, int row)
 bool
 entered_list(struct page *p, const char *task)
 {
-	PGresult	*res = html_query(p, entered_sql, 1, &task);
-	const int	 count = PQntuples(res);
+	SCOPED_ROWS PGresult *res = html_query(p, entered_sql, 1, &task);
 
-	if (count > 0) {
-		html_put(p, "<section class=\"card\"><h2>Ids that the provider "
-		    "has not confirmed</h2><p>A task leaves this list when a "
-		    "poll succeeds, or is parked again if the provider does "
-		    "not know its id.</p>");
-		html_form(p, "/confirm");
-		html_put(p, "<div class=\"stack\"><table><thead><tr><th>Task"
-		    "</th><th>Entered</th><th>The provider's reply</th><th>"
-		    "Correction</th></tr></thead><tbody>");
-		for (int i = 0; i < count; i++)
-			put_task(p, res, i);
-		html_put(p, "</tbody></table></div><p class=\"buttons\">"
-		    "<button name=\"action\" value=\"found\">Correct the id"
-		    "</button></p></form></section>");
-	}
-	PQclear(res);
-	return count > 0;
+	if (PQntuples(res) == 0)
+		return false;
+	html_put(p, "<section class=\"card\"><h2>Ids that the provider has not "
+	    "confirmed</h2><p>A task leaves this list when a poll succeeds, or "
+	    "is parked again if the provider does not know its id.</p>");
+	html_form(p, "/confirm");
+	html_put(p, "<div class=\"stack\"><table><thead><tr><th>Task</th>"
+	    "<th>Entered</th><th>The provider's reply</th><th>Correction</th>"
+	    "</tr></thead><tbody>");
+	for (int i = 0; i < PQntuples(res); i++)
+		put_task(p, res, i);
+	html_put(p, "</tbody></table></div><p class=\"buttons\">"
+	    "<button name=\"action\" value=\"found\">Correct the id"
+	    "</button></p></form></section>");
+	return true;
 }

@@ -4,7 +4,9 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/console/console.h"
 #include "frontend/lib/report/findings.h"
@@ -14,15 +16,15 @@ static void
 figure_begin(struct page *p, const char *href, const char *label, bool is_alarm)
 {
 	html_put(p, "<a class=\"%s\" href=\"%s\"><span>%s</span><b>",
-	    is_alarm ? "urgent" : "", href, label);
+	    text_if(is_alarm, "urgent"), href, label);
 }
 
 static void
 parked_figure(struct page *p)
 {
-	PGresult	*res = html_query(p, sql_home_risk, 0, NULL);
-	int64_t		 tasks = 0, unpriced = 0;
-	bool		 has_amount = false;
+	SCOPED_ROWS PGresult *res = html_query(p, sql_home_risk, 0, NULL);
+	int64_t tasks = 0, unpriced = 0;
+	bool has_amount = false;
 
 	for (int i = 0; i < PQntuples(res); i++) {
 		tasks += db_i64(res, i, "tasks", 0);
@@ -33,15 +35,15 @@ parked_figure(struct page *p)
 	for (int i = 0; i < PQntuples(res); i++) {
 		if (db_text(res, i, "cost") == NULL)
 			continue;
-		html_put(p, has_amount ? " and " : "");
+		if (has_amount)
+			html_put(p, " and ");
 		html_money(p, db_text(res, i, "cost"),
 		    db_text(res, i, "currency"));
 		has_amount = true;
 	}
 	if (unpriced > 0)
 		html_put(p, has_amount ? " or more" : "an unknown amount");
-	html_put(p, "%s at risk</small></a>", tasks == 0 ? "nothing" : "");
-	PQclear(res);
+	html_put(p, "%s at risk</small></a>", text_if(tasks == 0, "nothing"));
 }
 
 static bool
@@ -73,9 +75,9 @@ held_figure(struct page *p, const PGresult *findings)
 static void
 queue_figures(struct page *p)
 {
-	PGresult	*res = html_query(p, sql_home_figures, 0, NULL);
-	const int64_t	 oldest = db_i64(res, 0, "oldest_s", -1);
-	char		 span[32] = "none";
+	SCOPED_ROWS PGresult *res = html_query(p, sql_home_figures, 0, NULL);
+	const int64_t oldest = db_i64(res, 0, "oldest_s", -1);
+	char span[32] = "none";
 
 	figure_begin(p, "/live", "Under way", false);
 	html_put(p, "%s</b></a>", db_text(res, 0, "under_way"));
@@ -84,7 +86,6 @@ queue_figures(struct page *p)
 	figure_begin(p, "/find?status=pending", "Oldest wait", false);
 	html_put(p, "%s</b><small>%s ready to start</small></a>", span,
 	    db_text(res, 0, "ready"));
-	PQclear(res);
 }
 
 static void
@@ -110,7 +111,7 @@ spent_figure(struct page *p, const PGresult *res, int row)
 static void
 spent_figures(struct page *p)
 {
-	PGresult	*res = html_query(p, sql_home_today, 0, NULL);
+	SCOPED_ROWS PGresult *res = html_query(p, sql_home_today, 0, NULL);
 
 	for (int i = 0; i < PQntuples(res); i++) {
 		figure_begin(p, "/money?since=today", "Spent today (UTC)",
@@ -122,7 +123,6 @@ spent_figures(struct page *p)
 		figure_begin(p, "/money", "Spent today (UTC)", false);
 		html_put(p, "nothing</b></a>");
 	}
-	PQclear(res);
 }
 
 static void
@@ -130,7 +130,8 @@ finding_card(struct page *p, const PGresult *res, int row)
 {
 	const char *subject = db_text(res, row, "subject");
 	const int64_t age_s = db_i64(res, row, "age_s", -1);
-	char *command = finding_command(&p->console->reader, res, row);
+	SCOPED_TEXT char *command = finding_command(&p->console->reader, res,
+	    row);
 	char span[32];
 
 	html_put(p, "<section class=\"finding %s\" data-key=\"%s %s\">",
@@ -154,7 +155,6 @@ finding_card(struct page *p, const PGresult *res, int row)
 	if (command != NULL)
 		html_put(p, "<pre>%s</pre>", command);
 	html_put(p, "</section>");
-	mem_free(command);
 }
 
 static const char *
@@ -207,29 +207,26 @@ decision_row(struct page *p, const PGresult *res, int row)
 static void
 decisions(struct page *p)
 {
-	PGresult	*res = html_query(p, sql_home_decisions, 0, NULL);
+	SCOPED_ROWS PGresult *res = html_query(p, sql_home_decisions, 0, NULL);
 
-	if (PQntuples(res) > 0) {
-		html_put(p, "<h2>Latest decisions</h2><div class=\"stack\" "
-		    "data-key=\"decisions\"><table><thead><tr><th>Time (UTC)"
-		    "</th><th>Who</th><th>Decision</th><th>Why</th><th class="
-		    "\"n\">Amount entered</th></tr></thead><tbody>");
-		for (int i = 0; i < PQntuples(res); i++)
-			decision_row(p, res, i);
-		html_put(p, "</tbody></table></div>");
-	}
-	PQclear(res);
+	if (PQntuples(res) == 0)
+		return;
+	html_put(p, "<h2>Latest decisions</h2><div class=\"stack\" "
+	    "data-key=\"decisions\"><table><thead><tr><th>Time (UTC)</th>"
+	    "<th>Who</th><th>Decision</th><th>Why</th>"
+	    "<th class=\"n\">Amount entered</th></tr></thead><tbody>");
+	for (int i = 0; i < PQntuples(res); i++)
+		decision_row(p, res, i);
+	html_put(p, "</tbody></table></div>");
 }
 
 int
 home_page(struct page *p)
 {
-	PGresult	*findings;
-	bool		 has_work;
-
 	if (html_field(p, "task") != NULL || html_field(p, "job") != NULL)
 		return decide_page(p);
-	findings = html_query(p, sql_findings, 0, NULL);
+
+	SCOPED_ROWS PGresult *findings = html_query(p, sql_findings, 0, NULL);
 	html_begin(p, "/", "Home");
 	html_put(p, "<div class=\"glance\">");
 	parked_figure(p);
@@ -242,7 +239,8 @@ home_page(struct page *p)
 	for (int i = 0; i < PQntuples(findings); i++)
 		if (!is_finding(findings, i, "parked"))
 			finding_card(p, findings, i);
-	has_work = PQntuples(findings) > 0;
+
+	bool has_work = PQntuples(findings) > 0;
 	has_work |= decide_groups(p, NULL, NULL);
 	has_work |= entered_list(p, NULL);
 	has_work |= latest_stopped(p);
@@ -255,6 +253,5 @@ home_page(struct page *p)
 	latest_table(p);
 	latest_others(p);
 	html_end(p);
-	PQclear(findings);
 	return 200;
 }

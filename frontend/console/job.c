@@ -3,8 +3,9 @@
  */
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/console/console.h"
 #include "frontend/lib/report/comparison.h"
@@ -33,11 +34,12 @@ static const char	files_sql[] =
 static const char *
 page_number(const struct page *p, int64_t *ret)
 {
-	const char	*text = html_field(p, "page");
+	const char *text = html_field(p, "page");
 
 	*ret = 1;
-	return text != NULL && num_parse_i64(text, 1, 1000000, ret) == 0 ?
-	    text : "1";
+	if (text == NULL || num_parse_i64(text, 1, 1000000, ret) != 0)
+		return "1";
+	return text;
 }
 
 static void
@@ -56,14 +58,13 @@ pager(struct page *p, int page, bool has_more, const char *status)
 const char *
 job_name(struct page *p, const char *job, char ret[JOB_NAME_MAX])
 {
-	PGresult	*res = html_query(p, sql_job_name, 1, &job);
-	const char	*name = PQntuples(res) > 0 ? db_text(res, 0, "name") :
-			    NULL;
+	SCOPED_ROWS PGresult *res = html_query(p, sql_job_name, 1, &job);
 
-	(void)snprintf(ret, JOB_NAME_MAX, "%s%s", name != NULL ? "" : "Job ",
-	    name != NULL ? name : job);
+	if (PQntuples(res) > 0 && db_text(res, 0, "name") != NULL)
+		(void)strlcpy(ret, db_text(res, 0, "name"), JOB_NAME_MAX);
+	else
+		(void)snprintf(ret, JOB_NAME_MAX, "Job %s", job);
 	ret[text_valid_len(ret, strlen(ret))] = '\0';
-	PQclear(res);
 	return ret;
 }
 
@@ -102,9 +103,9 @@ job_row(struct page *p, const PGresult *res, int row)
 int
 jobs_page(struct page *p)
 {
-	int64_t		 page;
-	const char	*number = page_number(p, &page);
-	PGresult	*res = html_query(p, sql_job_list, 1, &number);
+	int64_t page;
+	const char *number = page_number(p, &page);
+	SCOPED_ROWS PGresult *res = html_query(p, sql_job_list, 1, &number);
 
 	html_begin(p, "/jobs", "Jobs and batches");
 	if (res != NULL && PQntuples(res) == 0)
@@ -118,7 +119,6 @@ jobs_page(struct page *p)
 	html_put(p, "</tbody></table></div>");
 	pager(p, (int)page, PQntuples(res) > PAGE_JOBS, "");
 	html_end(p);
-	PQclear(res);
 	return 200;
 }
 
@@ -128,24 +128,23 @@ figure(struct page *p, int64_t count, const char *status)
 	if (count > 0)
 		html_put(p, "<a href=\"?status=%s\"><b class=\"status %s\">%d"
 		    "</b><span>%s</span></a>", status, status, (int)count,
-		    status[0] != '\0' ? status : "in all");
+		    text_filled_or(status, "in all"));
 }
 
 static void
 vendor_batches(struct page *p, const char *job)
 {
-	PGresult	*res = html_query(p, "SELECT carrier, open_rows, "
-			    "total_rows, amount, currency, status::text, "
-			    "coalesce(last_error, detail, progress_note) AS "
-			    "note FROM payonce.vendor_batch_status WHERE "
-			    "is_open AND job_id = $1 ORDER BY 1 LIMIT 20", 1,
-			    &job);
-	char		 money[80];
+	SCOPED_ROWS PGresult *res = html_query(p, "SELECT carrier, open_rows, "
+	    "total_rows, amount, currency, status::text, "
+	    "coalesce(last_error, detail, progress_note) AS note "
+	    "FROM payonce.vendor_batch_status WHERE is_open AND job_id = $1 "
+	    "ORDER BY 1 LIMIT 20", 1, &job);
 
 	for (int i = 0; i < PQntuples(res); i++) {
-		const char	*id = db_text(res, i, "carrier");
-		const char	*note = db_text(res, i, "note");
-		const char	*amount = db_text(res, i, "amount");
+		const char *id = db_text(res, i, "carrier");
+		const char *note = db_text(res, i, "note");
+		const char *amount = db_text(res, i, "amount");
+		char money[80] = "";
 
 		if (amount != NULL)
 			words_money(amount, db_text(res, i, "currency"), money,
@@ -154,53 +153,45 @@ vendor_batches(struct page *p, const char *job)
 		    "%s of %s rows open%s%s%s%s</p>", id, id,
 		    words_status(db_text(res, i, "status")),
 		    db_text(res, i, "open_rows"), db_text(res, i, "total_rows"),
-		    amount != NULL ? ", about " : "", amount != NULL ? money :
-		    "", note != NULL ? "; " : "", note);
+		    text_if(amount != NULL, ", about "), money,
+		    text_if(note != NULL, "; "), note);
 	}
-	PQclear(res);
 }
 
 static void
 put_customer(struct page *p, const char *job)
 {
-	PGresult	*res = html_query(p, "SELECT string_agg(DISTINCT "
-			    "customer, ', ') AS customer FROM "
-			    "payonce.generation_task WHERE job_id = $1", 1,
-			    &job);
+	SCOPED_ROWS PGresult *res = html_query(p, "SELECT string_agg(DISTINCT "
+	    "customer, ', ') AS customer FROM payonce.generation_task "
+	    "WHERE job_id = $1", 1, &job);
 
 	if (db_text(res, 0, "customer") != NULL)
 		html_put(p, "<p>Customer: %s</p>", db_text(res, 0, "customer"));
-	PQclear(res);
 }
 
 /* The keys of batches and runs are ours, and their titles have the names. */
 static void
 put_key(struct page *p, const char *job)
 {
-	PGresult	*res = html_query(p, "SELECT dedupe_key FROM "
-			    "payonce.job WHERE id = $1 AND dedupe_key !~ "
-			    "'^(batch|payonce-run) '", 1, &job);
+	SCOPED_ROWS PGresult *res = html_query(p, "SELECT dedupe_key FROM "
+	    "payonce.job WHERE id = $1 AND dedupe_key !~ "
+	    "'^(batch|payonce-run) '", 1, &job);
 
 	if (PQntuples(res) > 0)
 		html_put(p, "<p>Key of the order: <code>%s</code></p>",
 		    db_text(res, 0, "dedupe_key"));
-	PQclear(res);
 }
 
 /* A cancel also reaches parked and replaced steps, which g does not count. */
 static bool
 can_cancel(struct page *p, const char *job, const struct progress *g)
 {
-	PGresult	*res;
-	bool		 has_tasks;
-
 	if (g->open > 0)
 		return true;
-	res = html_query(p, sql_chosen_tasks, 3,
+
+	SCOPED_ROWS PGresult *res = html_query(p, sql_chosen_tasks, 3,
 	    (const char *[]){ NULL, job, "cancel" });
-	has_tasks = db_i64(res, 0, "n", 0) > 0;
-	PQclear(res);
-	return has_tasks;
+	return db_i64(res, 0, "n", 0) > 0;
 }
 
 static void
@@ -220,8 +211,8 @@ static void
 summary(struct page *p, const char *job, const struct progress *g,
     const PGresult *state, bool is_run)
 {
-	char	*money = job_money(&p->console->reader, job);
-	char	 sums[COMPARISON_MAX];
+	SCOPED_TEXT char *money = job_money(&p->console->reader, job);
+	char sums[COMPARISON_MAX];
 
 	put_customer(p, job);
 	put_key(p, job);
@@ -242,7 +233,7 @@ summary(struct page *p, const char *job, const struct progress *g,
 	if (*comparison_of_job(&p->console->reader, job, sums) != '\0')
 		html_put(p, "<p>%s</p>", sums);
 	html_put(p, "<p>%s</p><p class=\"alarm\">%s</p>",
-	    g->open > 0 ? g->counts : "", g->obstacle);
+	    text_if(g->open > 0, g->counts), g->obstacle);
 	live_errors(p, progress_errors(g));
 	if (is_run)
 		run_savings(p, job);
@@ -250,14 +241,14 @@ summary(struct page *p, const char *job, const struct progress *g,
 		vendor_batches(p, job);
 	html_form(p, "/tasks");
 	html_put(p, "<input type=\"hidden\" name=\"job\" value=\"%s\">", job);
-	bulk_buttons(p, !is_run && db_bool(state, 0, "can_retry") ?
-	    "Retry all failed and canceled" : NULL,
+
+	const bool can_retry = !is_run && db_bool(state, 0, "can_retry");
+	bulk_buttons(p, can_retry ? "Retry all failed and canceled" : NULL,
 	    can_cancel(p, job, g) ? "Cancel the rest" : NULL);
 	if (g->parked > 0)
 		html_put(p, "<p><a href=\"/?job=%s\">Resolve parked tasks</a>"
 		    "</p>", job);
 	html_put(p, "</form></section>");
-	mem_free(money);
 }
 
 static void
@@ -287,7 +278,7 @@ further_tiles(struct page *p, const PGresult *tiles, int row)
 		    db_text(res, i, "type"));
 		html_put(p, "<figcaption><p><a href=\"/task/%s\"><b>%s%s</b>"
 		    "</a></p><p class=\"dim\">file %d of %s</p>", id,
-		    name != NULL ? "" : "#", name != NULL ? name : id, i + 2,
+		    text_if(name == NULL, "#"), text_or(name, id), i + 2,
 		    db_text(tiles, row, "files"));
 		file_link(p, id, n, is_here);
 		html_put(p, "</figcaption></figure>");
@@ -297,22 +288,22 @@ further_tiles(struct page *p, const PGresult *tiles, int row)
 static void
 tile(struct page *p, const PGresult *res, int i)
 {
-	const char	*id = db_text(res, i, "id");
-	const char	*name = db_text(res, i, "name");
-	const char	*status = words_task_status(res, i);
-	char		 cost[80];
-	bool		 has_file;
+	const char *id = db_text(res, i, "id");
+	const char *name = db_text(res, i, "name");
+	const char *status = words_task_status(res, i);
+	char cost[80];
 
 	tasks_cost(res, i, cost, sizeof(cost));
 	html_put(p, "<figure class=\"%s\" data-key=\"%s\">", status, id);
-	has_file = task_media(p, id, "0", db_text(res, i, "path"),
+
+	const bool has_file = task_media(p, id, "0", db_text(res, i, "path"),
 	    db_text(res, i, "type"));
 	html_put(p, "<figcaption><p>");
 	if (db_bool(res, i, "is_selectable"))
 		bulk_checkbox(p, res, i);
 	html_put(p, "<a href=\"/task/%s\"><b>%s%s</b></a></p><p><span class=\""
-	    "status %s\">%s</span> %s</p>", id, name != NULL ? "" : "#",
-	    name != NULL ? name : id, status, status, cost);
+	    "status %s\">%s</span> %s</p>", id, text_if(name == NULL, "#"),
+	    text_or(name, id), status, status, cost);
 	html_put(p, "<p class=\"dim\">%s</p><p class=\"why\">",
 	    db_text(res, i, "role"));
 	if (strcmp(status, "waiting") == 0)
@@ -340,47 +331,65 @@ grid(struct page *p, const char *const *params)
 	return res;
 }
 
+/* The status that the address asks for, as the queries name it; or NULL. */
+static const char *
+wanted_status(const struct page *p)
+{
+	const char *word = html_field(p, "status");
+
+	if (word == NULL || strcmp(word, "unusable") == 0)
+		return word;
+	return words_status_parse(word);
+}
+
+static void
+put_tasks(struct page *p, const char *job, bool can_retry)
+{
+	int64_t page;
+	const char *status = wanted_status(p);
+	const char *params[] = { job, page_number(p, &page), status };
+
+	html_form(p, "/tasks");
+
+	SCOPED_ROWS PGresult *res = answers_table(p, params, PAGE_TILES);
+	if (res == NULL)
+		res = grid(p, params);
+	html_put(p, "<div class=\"selection\">");
+	bulk_buttons(p, can_retry ? "Retry selected" : NULL, "Cancel selected");
+	html_put(p, "</div></form>");
+	pager(p, (int)page, PQntuples(res) > PAGE_TILES, status);
+}
+
 int
 job_page(struct page *p)
 {
-	const char	*job = p->path, *word = html_field(p, "status");
-	int64_t		 page, id;
-	const char	*params[] = { job, page_number(p, &page),
-			    word == NULL || strcmp(word, "unusable") == 0 ?
-			    word : words_status_parse(word) };
-	struct progress	 g = { .total = 0 };
-	PGresult	*res, *run = NULL;
-	SCOPED_ROWS PGresult *state = NULL;
-	char		 title[JOB_NAME_MAX] = "Job";
+	const char *job = p->path;
+	struct progress g = {};
+	int64_t id;
 
 	if (num_parse_i64(job, INT64_MIN, INT64_MAX, &id) == 0)
 		p->is_unanswered = progress_read(&p->console->reader, job,
 		    &g) != 0;
-	if (g.total > 0) {
-		state = html_query(p, state_sql, 1, &job);
-		run = run_find(p, job);
-		(void)job_name(p, job, title);
+	if (g.total <= 0) {
+		html_begin(p, "/jobs",
+		    p->is_unanswered ? "Job" : "There is no such job");
+		html_end(p);
+		return 404;
 	}
-	html_begin(p, "/jobs", g.total > 0 || p->is_unanswered ? title :
-	    "There is no such job");
-	if (g.total > 0)
-		summary(p, job, &g, state, run != NULL);
+
+	SCOPED_ROWS PGresult *state = html_query(p, state_sql, 1, &job);
+	SCOPED_ROWS PGresult *run = run_find(p, job);
+	char title[JOB_NAME_MAX];
+
+	html_begin(p, "/jobs", job_name(p, job, title));
+	summary(p, job, &g, state, run != NULL);
 	if (run != NULL) {
-		run_calls(p, job, params[2]);
-		PQclear(run);
-	} else if (g.total > 0) {
-		html_form(p, "/tasks");
-		if ((res = answers_table(p, params, PAGE_TILES)) == NULL)
-			res = grid(p, params);
-		html_put(p, "<div class=\"selection\">");
-		bulk_buttons(p, db_bool(state, 0, "can_retry") ?
-		    "Retry selected" : NULL, "Cancel selected");
-		html_put(p, "</div></form>");
-		pager(p, (int)page, PQntuples(res) > PAGE_TILES, params[2]);
-		PQclear(res);
+		run_calls(p, job, wanted_status(p));
+	} else {
+		put_tasks(p, job, db_bool(state, 0, "can_retry"));
 		if (g.total <= PAGE_TILES)
 			timeline_job(p, job);
 	}
 	html_end(p);
-	return g.total > 0 ? 200 : 404;
+	return 200;
 }

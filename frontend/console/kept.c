@@ -72,7 +72,7 @@ write_query(const struct page *p, struct buf *query,
 	}
 
 	SCOPED_TEXT char *text = mem_printf("%s %s", p->token, buf_text(query));
-	if (text == NULL || sha256_text(text, strlen(text), ret_proof) != 0)
+	if (sha256_text(text, strlen(text), ret_proof) != 0)
 		return false;
 	ret_proof[PROOF_LEN] = '\0';
 	return true;
@@ -125,12 +125,11 @@ kept_redirect(struct page *p, const char *prefix, const char *problem)
 int
 kept_result(struct page *p, int status)
 {
-	struct evbuffer	*empty = evbuffer_new();
-	struct kept	*k;
-
+	struct evbuffer *empty = evbuffer_new();
 	if (empty == NULL)
 		return status;
-	k = keep(p, "/done/", "");
+
+	struct kept *k = keep(p, "/done/", "");
 	k->result = p->out;
 	k->status = status;
 	p->out = empty;
@@ -164,11 +163,13 @@ expired(struct page *p)
 int
 kept_form_page(struct page *p, int (*show)(struct page *))
 {
-	const struct kept	*k = find(p);
+	const struct kept *k = find(p);
 
 	p->is_static = true;
+	if (k == NULL && has_selection_in_address(p))
+		return show(p);
 	if (k == NULL)
-		return has_selection_in_address(p) ? show(p) : expired(p);
+		return expired(p);
 	evhttp_clear_headers(&p->form);
 	if (evhttp_parse_query_str(k->form, &p->form) != 0)
 		return expired(p);
@@ -179,12 +180,11 @@ kept_form_page(struct page *p, int (*show)(struct page *))
 int
 kept_result_page(struct page *p)
 {
-	const struct kept	*k = find(p);
-	const unsigned char	*text;
-
+	const struct kept *k = find(p);
 	if (k == NULL || k->result == NULL)
 		return expired(p);
-	text = evbuffer_pullup(k->result, -1);
+
+	const unsigned char *text = evbuffer_pullup(k->result, -1);
 	p->is_short = text == NULL ||
 	    evbuffer_add(p->out, text, evbuffer_get_length(k->result)) != 0;
 	return k->status;

@@ -3,6 +3,8 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/scope.h"
 #include "frontend/console/console.h"
 #include "frontend/lib/report/others.h"
 #include "sql/queries.h"
@@ -40,26 +42,23 @@ put_job(struct page *p, const PGresult *res, int i)
 void
 latest_table(struct page *p)
 {
-	PGresult	*res = html_query(p, sql_job_latest, 0, NULL);
+	SCOPED_ROWS PGresult *res = html_query(p, sql_job_latest, 0, NULL);
 
-	if (PQntuples(res) > 0)
-		html_put(p, "<h2>Latest runs and batches</h2><div class=\""
-		    "stack\"><table><thead>"
-		    "<tr><th>Name</th><th>Type</th><th>Progress</th><th class="
-		    "\"n\">Spent</th><th>Started</th></tr></thead><tbody>");
+	if (PQntuples(res) == 0)
+		return;
+	html_put(p, "<h2>Latest runs and batches</h2><div class=\"stack\">"
+	    "<table><thead><tr><th>Name</th><th>Type</th><th>Progress</th>"
+	    "<th class=\"n\">Spent</th><th>Started</th></tr></thead><tbody>");
 	for (int i = 0; i < PQntuples(res); i++)
 		put_job(p, res, i);
-	if (PQntuples(res) > 0)
-		html_put(p, "</tbody></table></div><p><a href=\"/jobs\">"
-		    "All jobs</a></p>");
-	PQclear(res);
+	html_put(p, "</tbody></table></div><p><a href=\"/jobs\">All jobs</a>"
+	    "</p>");
 }
 
 bool
 latest_stopped(struct page *p)
 {
-	PGresult	*res = html_query(p, sql_stopped_jobs, 0, NULL);
-	bool		 has_any = PQntuples(res) > 0;
+	SCOPED_ROWS PGresult *res = html_query(p, sql_stopped_jobs, 0, NULL);
 
 	for (int i = 0; i < PQntuples(res); i++) {
 		html_put(p, "<section class=\"card\"><h2>%s is stopped</h2>",
@@ -67,39 +66,36 @@ latest_stopped(struct page *p)
 		if (db_text(res, i, "sent") != NULL)
 			html_put(p, "<p>%s</p>", db_text(res, i, "sent"));
 		html_put(p, "<p>The %s:</p><pre>%s</pre></section>",
-		    db_text(res, i, "text"), db_text(res, i, db_text(res, i,
-		    "command") != NULL ? "command" : "advice"));
+		    db_text(res, i, "text"), text_or(db_text(res, i, "command"),
+		    db_text(res, i, "advice")));
 	}
-	PQclear(res);
-	res = html_query(p, "TABLE payonce.other_stopped", 0, NULL);
-	for (int i = 0; i < PQntuples(res); i++, has_any = true)
+
+	SCOPED_ROWS PGresult *others = html_query(p,
+	    "TABLE payonce.other_stopped", 0, NULL);
+	for (int i = 0; i < PQntuples(others); i++)
 		html_put(p, "<section class=\"card\"><h2>%s is stopped</h2>"
-		    "<p>%s</p><p>It has "
-		    "an instance of its own. To see its command:</p><pre>%s"
-		    "</pre></section>", db_text(res, i, "folder"),
-		    db_text(res, i, "advice"), db_text(res, i, "command"));
-	PQclear(res);
-	return has_any;
+		    "<p>%s</p><p>It has an instance of its own. To see its "
+		    "command:</p><pre>%s</pre></section>",
+		    db_text(others, i, "folder"), db_text(others, i, "advice"),
+		    db_text(others, i, "command"));
+	return PQntuples(res) > 0 || PQntuples(others) > 0;
 }
 
 void
 latest_others(struct page *p)
 {
-	PGresult	*res = others_read(&p->console->reader);
-	char		 text[OTHERS_TEXT_MAX];
+	SCOPED_ROWS PGresult *res = others_read(&p->console->reader);
+	char text[OTHERS_TEXT_MAX];
 
 	p->is_unanswered |= res == NULL;
-	if (PQntuples(res) > 0)
-		html_put(p, "<section><h2>" OTHERS_TITLE "</h2><p>" OTHERS_NOTE
-		    "</p>");
+	if (PQntuples(res) == 0)
+		return;
+	html_put(p, "<section><h2>" OTHERS_TITLE "</h2><p>" OTHERS_NOTE "</p>");
 	for (int row = 0, next; row < PQntuples(res); row = next) {
 		next = others_describe(res, row, text);
 		html_put(p, "<p><b>%s</b>: %s</p><pre>%s</pre>", db_text(res,
 		    row, "name"), text, db_text(res, row, "command"));
 	}
-	if (PQntuples(res) > 0) {
-		others_sum(&p->console->reader, text);
-		html_put(p, "<p>%s</p></section>", text);
-	}
-	PQclear(res);
+	others_sum(&p->console->reader, text);
+	html_put(p, "<p>%s</p></section>", text);
 }

@@ -1,9 +1,13 @@
 /*
  * run.c - a named run as a table of its calls, with costs and savings.
  */
+#include <sys/param.h>
+
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "conf/runs.h"
 #include "frontend/console/console.h"
 #include "sql/queries.h"
@@ -32,16 +36,15 @@ run_find(struct page *p, const char *job)
 static void
 explain_miss(struct page *p, const char *job)
 {
-	struct buf	 labels;
-	PGresult	*res;
+	SCOPED_BUF struct buf labels = { .max = LABELS_MAX };
 
-	buf_init(&labels, LABELS_MAX);
 	(void)conf_put_labels(p->console->conf, &labels);
-	res = html_query(p, "SELECT task, old_task, unused, path, "
-	    "coalesce(old, '(absent)') AS old, coalesce(new, '(absent)') AS "
-	    "new FROM payonce.run_difference($1, NULL, string_to_array($2, "
-	    "' '))", 2, (const char *[]){ job, buf_text(&labels) });
-	buf_done(&labels);
+
+	SCOPED_ROWS PGresult *res = html_query(p, "SELECT task, old_task, "
+	    "unused, path, coalesce(old, '(absent)') AS old, "
+	    "coalesce(new, '(absent)') AS new FROM payonce.run_difference($1, "
+	    "NULL, string_to_array($2, ' '))", 2,
+	    (const char *[]){ job, buf_text(&labels) });
 	for (int i = 0; i < PQntuples(res); i++) {
 		html_put(p, "<p>A rerun bought calls and left %s unused. "
 		    "<a href=\"/task/%s\">#%s</a> differs from <a href=\"/task/"
@@ -56,13 +59,12 @@ explain_miss(struct page *p, const char *job)
 			    "now     %s</pre>", db_text(res, i, "path"),
 			    db_text(res, i, "old"), db_text(res, i, "new"));
 	}
-	PQclear(res);
 }
 
 void
 run_savings(struct page *p, const char *job)
 {
-	PGresult	*res = html_query(p, sums_sql, 1, &job);
+	SCOPED_ROWS PGresult *res = html_query(p, sums_sql, 1, &job);
 
 	for (int i = 0; i < PQntuples(res); i++) {
 		html_put(p, "<p>");
@@ -70,11 +72,10 @@ run_savings(struct page *p, const char *job)
 		    "currency"));
 		html_put(p, " saved by %s replay%s in %s run attempt%s</p>",
 		    db_text(res, i, "replays"),
-		    db_i64(res, i, "replays", 0) == 1 ? "" : "s",
+		    plural_s(db_i64(res, i, "replays", 0)),
 		    db_text(res, i, "attempts"),
-		    db_i64(res, i, "attempts", 0) == 1 ? "" : "s");
+		    plural_s(db_i64(res, i, "attempts", 0)));
 	}
-	PQclear(res);
 	explain_miss(p, job);
 }
 
@@ -119,14 +120,24 @@ put_call(struct page *p, const PGresult *res, int i)
 	html_put(p, "</td></tr>");
 }
 
+static void
+put_calls(struct page *p, const PGresult *res, int count)
+{
+	html_put(p, "<div class=\"stack\"><table class=\"calls\"><thead><tr>"
+	    "<th>Call</th><th>Prompt</th><th>Answer</th><th class=\"n\">Cost"
+	    "</th><th>Last start</th><th class=\"n\">Replays</th></tr></thead>"
+	    "<tbody>");
+	for (int i = 0; i < count; i++)
+		put_call(p, res, i);
+	html_put(p, "</tbody></table></div>");
+}
+
 void
 run_calls(struct page *p, const char *job, const char *status)
 {
-	const char	*text = html_field(p, "text");
-	const char	*after = html_field(p, "after"), *next;
-	int64_t		 id;
-	PGresult	*res;
-	int		 n;
+	const char *text = html_field(p, "text");
+	const char *after = html_field(p, "after");
+	int64_t id;
 
 	if (after != NULL && num_parse_i64(after, 0, INT64_MAX, &id) != 0)
 		after = NULL;
@@ -135,29 +146,26 @@ run_calls(struct page *p, const char *job, const char *status)
 	    "text\" value=\"%s\" aria-label=\"Search\" placeholder=\"Text in a "
 	    "prompt or answer, or a response id\"><button>Search</button>"
 	    "</form>", status, text);
-	if ((res = html_query(p, sql_run_calls, 4, (const char *[]){ job,
-	    after != NULL ? after : "0", status, text })) == NULL)
+
+	SCOPED_ROWS PGresult *res = html_query(p, sql_run_calls, 4,
+	    (const char *[]){ job, text_or(after, "0"), status, text });
+	if (res == NULL)
 		return;
-	n = db_text(res, 0, "id") != NULL ? PQntuples(res) : 0;
-	next = n > PAGE_CALLS ? db_text(res, PAGE_CALLS - 1, "id") :
-	    db_text(res, 0, "resume");
-	if (n == 0)
-		html_put(p, "<p>No call matches%s.</p>", next != NULL ?
-		    " so far" : "");
-	else
-		html_put(p, "<div class=\"stack\"><table class=\"calls\">"
-		    "<thead><tr><th>Call</th><th>Prompt</th><th>Answer</th><th "
-		    "class=\"n\">Cost</th><th>Last start</th><th class=\"n\">"
-		    "Replays</th></tr></thead><tbody>");
-	for (int i = 0; i < n && i < PAGE_CALLS; i++)
-		put_call(p, res, i);
-	html_put(p, n > 0 ? "</tbody></table></div><p class=\"buttons\">" :
-	    "<p class=\"buttons\">");
+
+	const char *next = db_text(res, 0, "resume");
+	if (db_text(res, 0, "id") == NULL) {
+		html_put(p, "<p>No call matches%s.</p>",
+		    text_if(next != NULL, " so far"));
+	} else {
+		put_calls(p, res, MIN(PQntuples(res), PAGE_CALLS));
+		if (PQntuples(res) > PAGE_CALLS)
+			next = db_text(res, PAGE_CALLS - 1, "id");
+	}
+	html_put(p, "<p class=\"buttons\">");
 	if (after != NULL)
 		html_put(p, "<button form=\"search\">First</button>");
 	if (next != NULL)
 		html_put(p, "<button form=\"search\" name=\"after\" value=\"%s"
 		    "\">Next</button>", next);
 	html_put(p, "</p>");
-	PQclear(res);
 }

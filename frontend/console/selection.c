@@ -5,8 +5,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "frontend/console/console.h"
 #include "sql/queries.h"
 
@@ -17,14 +19,15 @@ enum { IDS_MAX = 8 << 20 };
 static bool
 parse_shown(const char *word, size_t len, struct shown *ret)
 {
-	char	 text[48], *dot;
-	int64_t	 id, attempt;
+	char text[48];
+	int64_t id, attempt;
 
 	if (len >= sizeof(text))
 		return false;
 	memcpy(text, word, len);
 	text[len] = '\0';
-	dot = strchr(text, '.');
+
+	char *dot = strchr(text, '.');
 	if (dot == NULL)
 		return false;
 	*dot = '\0';
@@ -42,10 +45,10 @@ static const char *
 words_of(const struct evkeyval *field, bool is_found)
 {
 	if (!is_found)
-		return strcmp(field->key, "id") == 0 ? field->value : "";
+		return text_if(strcmp(field->key, "id") == 0, field->value);
 	if (strncmp(field->key, FOUND, strlen(FOUND)) != 0)
 		return "";
-	return field->value[0] != '\0' ? field->key + strlen(FOUND) : "";
+	return text_if(field->value[0] != '\0', field->key + strlen(FOUND));
 }
 
 /* Each task has one dot. */
@@ -102,35 +105,30 @@ read_field(const struct page *p, const struct evkeyval *field, bool is_found,
 static bool
 write_arrays(struct selection *s)
 {
-	int	 rc = buf_putc(&s->ids, '{');
-
-	rc |= buf_putc(&s->attempts, '{');
+	buf_putc(&s->ids, '{');
+	buf_putc(&s->attempts, '{');
 	for (size_t i = 0; i < s->count; i++) {
-		const char	*comma = i > 0 ? "," : "";
+		const char *comma = text_if(i > 0, ",");
 
-		rc |= buf_printf(&s->ids, "%s%s", comma, s->tasks[i].id);
-		rc |= buf_printf(&s->attempts, "%s%s", comma,
-		    s->tasks[i].attempt);
+		buf_printf(&s->ids, "%s%s", comma, s->tasks[i].id);
+		buf_printf(&s->attempts, "%s%s", comma, s->tasks[i].attempt);
 	}
-	rc |= buf_putc(&s->ids, '}');
-	rc |= buf_putc(&s->attempts, '}');
-	return rc == 0;
+	buf_putc(&s->ids, '}');
+	buf_putc(&s->attempts, '}');
+	return buf_status(&s->ids) == 0 && buf_status(&s->attempts) == 0;
 }
 
 bool
 selection_read(struct page *p, bool is_found, struct selection *ret)
 {
-	const size_t		 most = count_most(p, is_found);
-	const struct evkeyval	*field;
+	const size_t most = count_most(p, is_found);
+	const struct evkeyval *field;
 
-	ret->count = ret->entered = 0;
-	buf_init(&ret->ids, IDS_MAX);
-	buf_init(&ret->attempts, IDS_MAX);
-	ret->tasks = mem_alloc((most + 1) * sizeof(*ret->tasks));
-	if (ret->tasks == NULL) {
-		p->is_short = true;
-		return false;
-	}
+	*ret = (struct selection){
+		.tasks = mem_alloc((most + 1) * sizeof(*ret->tasks)),
+		.ids.max = IDS_MAX,
+		.attempts.max = IDS_MAX
+	};
 	TAILQ_FOREACH(field, &p->form, next)
 		if (!read_field(p, field, is_found, ret))
 			return false;
@@ -150,10 +148,9 @@ selection_done(struct selection *s)
 char *
 selection_check(struct page *p, const struct selection *s, const char *action)
 {
-	const char	*params[] = { buf_text(&s->ids), buf_text(&s->attempts),
-			    action };
-	PGresult	*res = html_query(p, sql_selection_check, 3, params);
-	char		*ids = NULL;
+	SCOPED_ROWS PGresult *res = html_query(p, sql_selection_check, 3,
+	    (const char *[]){ buf_text(&s->ids), buf_text(&s->attempts),
+	    action });
 
 	if (PQntuples(res) > 1) {
 		html_put(p, "<p>These have changed since they were shown, and "
@@ -163,45 +160,42 @@ selection_check(struct page *p, const struct selection *s, const char *action)
 			    db_text(res, i, "why"));
 		html_put(p, "</ul>");
 	}
-	if (res != NULL && db_text(res, 0, "ids") != NULL) {
-		ids = mem_strdup(db_text(res, 0, "ids"));
-		p->is_short |= ids == NULL;
-	}
-	PQclear(res);
-	return ids;
+	if (res == NULL || db_text(res, 0, "ids") == NULL)
+		return NULL;
+	return mem_strdup(db_text(res, 0, "ids"));
 }
 
 void
 selection_checkbox(struct page *p, const PGresult *res, int row, bool is_ticked)
 {
-	const char	*id = db_text(res, row, "id");
+	const char *id = db_text(res, row, "id");
 
 	if (p->account->is_reader)
 		return;
 	/* A browser would restore the ticks by position; see selection.js. */
 	html_put(p, "<input type=\"checkbox\" name=\"id\" value=\"%s.%s\"%s "
 	    "autocomplete=\"off\" aria-label=\"Select task %s\"> ", id,
-	    db_text(res, row, "attempt"), is_ticked ? " checked" : "", id);
+	    db_text(res, row, "attempt"), text_if(is_ticked, " checked"), id);
 }
 
 void
 selection_fold(struct page *p, int more, bool is_open)
 {
 	html_put(p, "</tbody></table><details%s><summary>%d more task%s"
-	    "</summary><table><tbody>", is_open ? " open data-open" : "", more,
-	    more == 1 ? "" : "s");
+	    "</summary><table><tbody>", text_if(is_open, " open data-open"),
+	    more, plural_s(more));
 }
 
 void
 selection_describe(struct page *p, const PGresult *res, int row)
 {
-	const char	*customer = db_text(res, row, "customer");
-	const char	*unwanted = db_text(res, row, "unwanted");
-	char		 rows[ROWS_TEXT], again[AGAIN_TEXT];
+	const char *customer = db_text(res, row, "customer");
+	const char *unwanted = db_text(res, row, "unwanted");
+	char rows[ROWS_TEXT], again[AGAIN_TEXT];
 
 	words_batch_rows(res, row, rows);
 	html_put(p, "<td class=\"what\">%s",
-	    rows[0] != '\0' ? rows : db_text(res, row, "prompt"));
+	    text_filled_or(rows, db_text(res, row, "prompt")));
 	if (customer != NULL)
 		html_put(p, "<br><span class=\"dim\">Customer: %s</span>",
 		    customer);
@@ -239,16 +233,13 @@ put_task(struct page *p, const PGresult *res, int row)
 void
 selection_list(struct page *p, const char *ids, bool is_retry)
 {
-	const char	*params[] = { ids, is_retry ? "t" : "f" };
-	PGresult	*res = html_query(p, sql_selection_list, 2, params);
-	const int	 listed = PQntuples(res);
-	bool		 is_open = false;
-	int		 more;
+	SCOPED_ROWS PGresult *res = html_query(p, sql_selection_list, 2,
+	    (const char *[]){ ids, bool_param(is_retry) });
+	const int listed = PQntuples(res);
+	bool is_open = false;
 
-	if (listed == 0) {
-		PQclear(res);
+	if (listed == 0)
 		return;
-	}
 	html_put(p, "<input type=\"hidden\" name=\"id\" value=\"%s\">",
 	    db_text(res, 0, "attempts"));
 	html_put(p, "<div class=\"stack listed\"><table><thead><tr><th>Task"
@@ -261,10 +252,12 @@ selection_list(struct page *p, const char *ids, bool is_retry)
 			selection_fold(p, listed - i, is_open);
 		put_task(p, res, i);
 	}
-	html_put(p, listed > FIRST_ROWS ? "</tbody></table></details></div>" :
-	    "</tbody></table></div>");
-	more = (int)db_i64(res, 0, "total", 0) - listed;
+	html_put(p, "</tbody></table>");
+	if (listed > FIRST_ROWS)
+		html_put(p, "</details>");
+	html_put(p, "</div>");
+
+	const int more = (int)db_i64(res, 0, "total", 0) - listed;
 	if (more > 0)
 		html_put(p, "<p>And %d more.</p>", more);
-	PQclear(res);
 }

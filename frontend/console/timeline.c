@@ -2,8 +2,10 @@
  * timeline.c - bars that show how long a task, or each step of a job, has been
  * in each status.
  */
+#include <stdcountof.h>
 #include <string.h>
 
+#include "common/scope.h"
 #include "frontend/console/console.h"
 #include "sql/queries.h"
 
@@ -22,12 +24,11 @@ format_span(int64_t ms, char ret[SPAN_TEXT])
 static void
 put_span(struct page *p, const PGresult *res, int row)
 {
-	const int	 width = (int)db_i64(res, row, "width", 0);
-	const char	*status;
-
+	const int width = (int)db_i64(res, row, "width", 0);
 	if (width <= 0)
 		return;
-	status = words_status(db_text(res, row, "span_status"));
+
+	const char *status = words_status(db_text(res, row, "span_status"));
 	html_put(p, "<rect class=\"%s\" x=\"%d\" width=\"%d\" height=\"12\">"
 	    "<title>%s from %s s</title></rect>", status,
 	    (int)db_i64(res, row, "x", 0), width, status,
@@ -57,7 +58,7 @@ put_legend(struct page *p)
 	    "submitted", "parked" };
 
 	html_put(p, "<p class=\"legend\">");
-	for (size_t i = 0; i < sizeof(statuses) / sizeof(statuses[0]); i++)
+	for (size_t i = 0; i < countof(statuses); i++)
 		html_put(p, "<span class=\"%s\">%s</span>", statuses[i],
 		    statuses[i]);
 	html_put(p, "</p>");
@@ -66,14 +67,13 @@ put_legend(struct page *p)
 void
 timeline_task(struct page *p, const char *task)
 {
-	PGresult	*res = html_query(p, sql_time_spans, 2,
-			    (const char *[]){ task, NULL });
+	SCOPED_ROWS PGresult *res = html_query(p, sql_time_spans, 2,
+	    (const char *[]){ task, NULL });
 
 	if (PQntuples(res) > 0) {
 		(void)put_bar(p, res, 0);
 		put_legend(p);
 	}
-	PQclear(res);
 }
 
 /* Returns the next step's row. */
@@ -124,10 +124,9 @@ put_steps(struct page *p, const PGresult *res)
 void
 timeline_job(struct page *p, const char *job)
 {
-	PGresult	*res = html_query(p, sql_time_spans, 2,
-			    (const char *[]){ NULL, job });
+	SCOPED_ROWS PGresult *res = html_query(p, sql_time_spans, 2,
+	    (const char *[]){ NULL, job });
 
 	if (PQntuples(res) > 0)
 		put_steps(p, res);
-	PQclear(res);
 }

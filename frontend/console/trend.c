@@ -1,6 +1,7 @@
 /*
  * trend.c - the small chart of a kind's last hour on Live.
  */
+#include "common/choice.h"
 #include "frontend/console/console.h"
 
 enum { BAR_STEP = 9, BAR_WIDTH = 7, HEIGHT = 24 };
@@ -27,14 +28,14 @@ put_part(struct page *p, const PGresult *res, int row, const char *status,
 void
 trend_cell(struct page *p, const PGresult *res)
 {
-	const bool	 is_cut = db_bool(res, 0, "is_cut");
+	const bool is_cut = db_bool(res, 0, "is_cut");
 
 	html_put(p, "<td class=\"trend\"><svg width=\"%d\" height=\"%d\" role="
 	    "\"img\" aria-label=\"Tasks that ended in the last hour: %s%s\">",
-	    PQntuples(res) * BAR_STEP, HEIGHT + 1, is_cut ? "at least " : "",
+	    PQntuples(res) * BAR_STEP, HEIGHT + 1, text_if(is_cut, "at least "),
 	    db_text(res, 0, "total"));
 	for (int i = 0; i < PQntuples(res); i++) {
-		int	 bottom = HEIGHT;
+		int bottom = HEIGHT;
 
 		html_put(p, "<g><title>From %s UTC: %s succeeded, %s failed, "
 		    "%s parked</title><rect x=\"%d\" y=\"%d\" width=\"%d\" "
