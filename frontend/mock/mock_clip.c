@@ -31,7 +31,7 @@ enum {
 struct writer {
 	struct buf	*out;
 	size_t		 open[DEPTH_MAX];	/* where the boxes begin */
-	int		 depth, rc;
+	int		 depth;
 };
 
 /* A track is one chunk of frames of equal size. */
@@ -45,23 +45,17 @@ struct track {
 static void
 put_number(struct writer *w, uint32_t n, int bytes)
 {
-	while (w->rc == 0 && bytes-- > 0)
-		w->rc = buf_putc(w->out, (char)(bytes < 4 ? n >> 8 * bytes :
-		    0));
+	while (bytes-- > 0)
+		buf_putc(w->out, (char)(bytes < 4 ? n >> 8 * bytes : 0));
 }
 
 static void
 set_number(struct writer *w, size_t at, size_t n, int bytes)
 {
-	while (w->rc == 0 && bytes-- > 0)
+	if (buf_status(w->out) != 0)
+		return;
+	while (bytes-- > 0)
 		w->out->data[at++] = (uint8_t)(n >> 8 * bytes);
-}
-
-static void
-put_text(struct writer *w, const char *text)
-{
-	if (w->rc == 0)
-		w->rc = buf_puts(w->out, text);
 }
 
 /* Writes binary digits, and fills the last byte with zeros. */
@@ -87,7 +81,7 @@ begin(struct writer *w, const char *type, int zeros)
 {
 	w->open[w->depth++] = w->out->len;
 	put_number(w, 0, 4);
-	put_text(w, type);
+	buf_puts(w->out, type);
 	put_number(w, 0, zeros);
 }
 
@@ -178,7 +172,7 @@ put_track_head(struct writer *w, const struct track *t)
 	PUT_WORDS(w, 0x55c4 << 16);	/* no language */
 	end(w, 1);
 	begin(w, "hdlr", 8);
-	put_text(w, t->is_sound ? "soun" : "vide");
+	buf_puts(w->out, t->is_sound ? "soun" : "vide");
 	put_number(w, 0, 13);
 	end(w, 1);
 	begin(w, "minf", 0);
@@ -227,27 +221,32 @@ put_track(struct writer *w, struct track *t)
 static uint32_t
 luma_at(uint64_t number, unsigned int shift, unsigned int x, unsigned int y)
 {
-	return x >= shift && y >= 24 && y < 24 + 5 * SCALE && png_is_ink(number,
-	    x - shift, y - 24, SCALE) ? 235 : 32 + (x + y + 2 * shift) % 96;
+	const bool is_in_line = x >= shift && y >= 24 && y < 24 + 5 * SCALE;
+
+	if (is_in_line && png_is_ink(number, x - shift, y - 24, SCALE))
+		return 235;
+	return 32 + (x + y + 2 * shift) % 96;
 }
 
 static void
 put_frame(struct writer *w, uint64_t number, unsigned int frame)
 {
-	const uint32_t	 hue = (uint32_t)(number * 2654435761u);
-	const size_t	 at = w->out->len;
+	const uint32_t hue = (uint32_t)(number * 2654435761u);
+	const size_t at = w->out->len;
+	const char *first_block = frame % 2 == 0 ? SLICE("1") RAW_BLOCK :
+	    SLICE("010") RAW_BLOCK;
 
 	put_number(w, 0, 4);
 	for (unsigned int n = 0; n < COLUMNS * ROWS; n++) {
-		put_bits(w, n > 0 ? RAW_BLOCK : frame % 2 == 0 ?
-		    SLICE("1") RAW_BLOCK : SLICE("010") RAW_BLOCK);
+		put_bits(w, n == 0 ? first_block : RAW_BLOCK);
 		for (unsigned int i = 0; i < BLOCK * BLOCK; i++)
 			put_number(w, luma_at(number, 3 * frame, n % COLUMNS *
 			    BLOCK + i % BLOCK, n / COLUMNS * BLOCK + i / BLOCK),
 			    1);
-		for (unsigned int i = 0; i < BLOCK * BLOCK / 2; i++)
-			put_number(w, 64 + (hue >> (i < BLOCK * BLOCK / 4 ? 24 :
-			    16) & 255) / 2, 1);
+		for (unsigned int i = 0; i < BLOCK * BLOCK / 4; i++)
+			put_number(w, 64 + (hue >> 24 & 255) / 2, 1);
+		for (unsigned int i = 0; i < BLOCK * BLOCK / 4; i++)
+			put_number(w, 64 + (hue >> 16 & 255) / 2, 1);
 	}
 	put_bits(w, "1");
 	set_number(w, at, w->out->len - at - 4, 4);
@@ -271,16 +270,15 @@ put_chunk(struct writer *w, const struct track *t, uint64_t number)
 int
 clip_put(struct buf *out, uint64_t number)
 {
-	struct writer	 w = { .out = out };
-	struct track	 video = { .rate = FRAMES, .frames = FRAMES,
-			    .ticks = 1 };
-	struct track	 sound = { .rate = HUM_RATE, .frames = HUM_FRAMES,
-			    .ticks = HUM_SAMPLES, .is_sound = true };
+	struct writer w = { .out = out };
+	struct track video = { .rate = FRAMES, .frames = FRAMES, .ticks = 1 };
+	struct track sound = { .rate = HUM_RATE, .frames = HUM_FRAMES,
+	    .ticks = HUM_SAMPLES, .is_sound = true };
 
 	begin(&w, "ftyp", 0);
-	put_text(&w, "isom");
+	buf_puts(out, "isom");
 	PUT_WORDS(&w, 0);
-	put_text(&w, "isomavc1");
+	buf_puts(out, "isomavc1");
 	end(&w, 1);
 	begin(&w, "moov", 0);
 	begin(&w, "mvhd", 12);
@@ -294,5 +292,5 @@ clip_put(struct buf *out, uint64_t number)
 	put_chunk(&w, &video, number);
 	put_chunk(&w, &sound, number);
 	end(&w, 1);
-	return w.rc;
+	return buf_status(out);
 }

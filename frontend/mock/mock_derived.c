@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/mock/derived/derived.h"
 #include "frontend/mock/mock.h"
 
@@ -27,16 +28,15 @@ send_json(struct conn *conn, struct reply *r)
 	reply_done(r);
 }
 
-/* Sends a body that a writer has filled with the result rc, and frees it. */
+/* Sends a body that a writer has filled with the result rc. */
 static void
 send_body(struct conn *conn, const struct row *row, const char *headers,
-    struct buf *body, int rc)
+    const struct buf *body, int rc)
 {
 	if (rc != 0)
 		conn_drop(conn, true);
 	answer_send(conn, 200, row->is_stream ? "text/event-stream" :
 	    "application/json", headers, buf_head(body), buf_left(body));
-	buf_done(body);
 }
 
 static enum stage
@@ -49,19 +49,32 @@ stage_of(const struct row *row)
 	return poll_end(row) == END_FAILED ? STAGE_FAILED : STAGE_DONE;
 }
 
-/* Fills in the order's count of both; the caller frees them in any case. */
+/* A result's files, and their addresses. */
+struct files {
+	struct buf	 data[PICTURES_MAX];
+	char		*links[PICTURES_MAX];
+};
+
+static void
+files_done(struct files *f)
+{
+	for (size_t i = 0; i < PICTURES_MAX; i++) {
+		buf_done(&f->data[i]);
+		mem_free(f->links[i]);
+	}
+}
+
 static bool
-make_files(const struct row *row, const struct order *o, struct buf *ret_files,
-    char **ret_links)
+make_files(const struct row *row, const struct order *o, struct files *ret)
 {
 	bool is_made = true;
 
 	for (int i = 0; i < o->count; i++) {
-		buf_init(&ret_files[i], BODY_MAX);
-		ret_links[i] = output_link(o, i, file_ending(row));
-		is_made &= ret_links[i] != NULL;
+		buf_init(&ret->data[i], BODY_MAX);
+		ret->links[i] = output_link(o, i, file_ending(row));
+		is_made &= ret->links[i] != NULL;
 		if (stage_of(row) == STAGE_DONE && o->medium < MEDIUM_TEXT)
-			is_made &= file_put(&ret_files[i], row, i) == 0;
+			is_made &= file_put(&ret->data[i], row, i) == 0;
 	}
 	return is_made;
 }
@@ -70,23 +83,22 @@ static void
 send_stage(struct conn *conn, const struct row *row, struct order order,
     bool is_poll)
 {
-	const enum stage	 stage = stage_of(row);
-	struct reply		 r;
-	struct buf		 files[PICTURES_MAX] = {}, body;
-	char			*links[PICTURES_MAX] = {};
+	const enum stage stage = stage_of(row);
+	SCOPED_BUF struct buf body = { .max = BODY_MAX };
+	SCOPED(files_done) struct files files = {};
+	struct reply r;
 
-	buf_init(&body, BODY_MAX);
 	if (row->api != API_MAX && stage <= STAGE_DONE) {
 		send_body(conn, row, NULL, &body, chat_put(&body, row));
 		return;
 	}
 	order.count = order_count(row);
-	if (!make_files(row, &order, files, links)) {
+	if (!make_files(row, &order, &files)) {
 		conn_drop(conn, true);
-		goto out;
+		return;
 	}
-	order.files = files;
-	order.links = links;
+	order.files = files.data;
+	order.links = files.links;
 	order.type = file_type(row);
 	if (is_poll)
 		status_put_poll(&r, &order, stage);
@@ -94,20 +106,15 @@ send_stage(struct conn *conn, const struct row *row, struct order order,
 		status_put_end(&r, &order, stage);
 	if (r.json == NULL) {
 		answer_send(conn, r.status, order.type, buf_text(&r.headers),
-		    buf_head(&files[0]), buf_left(&files[0]));
+		    buf_head(&files.data[0]), buf_left(&files.data[0]));
 		reply_done(&r);
 	} else if (row->is_stream && stage == STAGE_DONE) {
-		const int	 rc = output_put_events(&body, &r, &order);
+		const int rc = output_put_events(&body, &r, &order);
 
 		send_body(conn, row, buf_text(&r.headers), &body, rc);
 		reply_done(&r);
 	} else {
 		send_json(conn, &r);
-	}
-out:
-	for (int i = 0; i < order.count; i++) {
-		buf_done(&files[i]);
-		mem_free(links[i]);
 	}
 }
 

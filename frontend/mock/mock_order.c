@@ -4,11 +4,15 @@
  * It is read once and kept as JSON in the ledger, so that a mock that is
  * started again gives the same result.
  */
+#include <sys/param.h>
+
 #include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/mock/derived/derived.h"
 #include "frontend/mock/mock.h"
 
@@ -161,7 +165,7 @@ count_pictures(const struct order *o, const struct row *row,
 		int n = json_object_get_int(member_search(o->body, names[i]));
 
 		if (n > 0)
-			return n < PICTURES_MAX ? n : PICTURES_MAX;
+			return MIN(n, PICTURES_MAX);
 	}
 	return 1;
 }
@@ -170,16 +174,14 @@ count_pictures(const struct order *o, const struct row *row,
 static void
 store(struct row *row, const struct order *o)
 {
-	char	*text = mem_printf("{\"provider\":\"%s\",\"medium\":%d,"
-		    "\"form\":%d,\"text\":%s,\"call\":%s,\"free\":%d,"
-		    "\"usage\":%d,\"quantity\":\"%s\",\"count\":%d}",
-		    row->conn->req.provider, (int)o->medium, (int)row->api,
-		    row->answer != NULL ? row->answer : "null",
-		    json_object_to_json_string(row->call), o->is_free, o->usage,
-		    o->quantity, o->count);
+	SCOPED_TEXT char *text = mem_printf("{\"provider\":\"%s\","
+	    "\"medium\":%d,\"form\":%d,\"text\":%s,\"call\":%s,\"free\":%d,"
+	    "\"usage\":%d,\"quantity\":\"%s\",\"count\":%d}",
+	    row->conn->req.provider, (int)o->medium, (int)row->api,
+	    text_or(row->answer, "null"), json_object_to_json_string(row->call),
+	    o->is_free, o->usage, o->quantity, o->count);
 
 	row->order = text != NULL ? json_tokener_parse(text) : NULL;
-	mem_free(text);
 }
 
 static void
@@ -255,12 +257,13 @@ order_count(const struct row *row)
 enum artifact_kind
 order_kind(const struct row *row)
 {
-	int	 medium = order_number(row, "medium");
+	int medium = order_number(row, "medium");
 
 	if (row->order == NULL)
 		medium = (int)choose_medium(&(struct order){ .id = "" }, row);
-	return medium > 0 && medium <= MEDIUM_DATA ? kinds[medium] :
-	    ARTIFACT_BY_MODEL;
+	if (medium <= 0 || medium > MEDIUM_DATA)
+		return ARTIFACT_BY_MODEL;
+	return kinds[medium];
 }
 
 bool

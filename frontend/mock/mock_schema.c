@@ -63,21 +63,26 @@ sample_array(struct sampler *s, struct json_object *schema, int depth)
 static struct json_object *
 sample_type(struct sampler *s, struct json_object *schema, int depth)
 {
-	struct json_object *types = member(schema, "type", json_type_array);
+	struct json_object *name = json_object_object_get(schema, "type");
 	struct json_object *least = json_object_object_get(schema, "minimum");
-	const char *type = json_object_get_string(types != NULL ?
-	    json_object_array_get_idx(types, 0) :
-	    json_object_object_get(schema, "type"));
-	char text[32];
 
+	if (json_object_is_type(name, json_type_array))
+		name = json_object_array_get_idx(name, 0);
+
+	const char *type = json_object_get_string(name);
 	if (type == NULL || strcasecmp(type, "string") == 0) {
+		char text[32];
+
 		(void)snprintf(text, sizeof(text), "Answer %llu",
 		    (unsigned long long)s->seq);
 		return json_object_new_string(text);
 	}
-	if (strcasecmp(type, "integer") == 0 || strcasecmp(type, "number") == 0)
-		return least != NULL ? json_object_get(least) :
-		    json_object_new_int(1);
+	if (strcasecmp(type, "integer") == 0 ||
+	    strcasecmp(type, "number") == 0) {
+		if (least != NULL)
+			return json_object_get(least);
+		return json_object_new_int(1);
+	}
 	if (strcasecmp(type, "boolean") == 0)
 		return json_object_new_boolean(s->seq % 2 == 0);
 	if (strcasecmp(type, "array") == 0)
@@ -94,10 +99,14 @@ sample(struct sampler *s, struct json_object *schema, int depth)
 
 	if (depth > DEPTH_MAX || s->left-- <= 0)
 		return NULL;
-	if ((v = member(schema, "$ref", json_type_string)) != NULL)
-		return json_object_get_string(v)[0] == '#' && json_pointer_get(
-		    s->root, json_object_get_string(v) + 1, &v) == 0 ?
-		    sample(s, v, depth + 1) : NULL;
+	if ((v = member(schema, "$ref", json_type_string)) != NULL) {
+		const char *ref = json_object_get_string(v);
+
+		if (ref[0] != '#' ||
+		    json_pointer_get(s->root, ref + 1, &v) != 0)
+			return NULL;
+		return sample(s, v, depth + 1);
+	}
 	if (json_object_object_get_ex(schema, "const", &v))
 		return json_object_get(v);
 	if ((v = member(schema, "enum", json_type_array)) != NULL &&
@@ -156,7 +165,8 @@ find_function(struct json_object *tools, struct json_object *name)
 
 		if (type != NULL && strstr("function custom", type) == NULL)
 			continue;
-		if (name != NULL ? json_object_equal(own, name) : own != NULL)
+		if (own != NULL &&
+		    (name == NULL || json_object_equal(own, name)))
 			return tool;
 	}
 	return NULL;

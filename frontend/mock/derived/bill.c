@@ -4,12 +4,14 @@
  * A token API reports the counts of mock_chat.c instead.  What a bill comes to
  * is asked of payonce's own reader, so no rule about prices is repeated here.
  */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/mock/derived/derived.h"
 #include "provider/parts.h"
@@ -69,17 +71,14 @@ void
 bill_put(struct reply *r, const struct order *o)
 {
 	/* An embedding's bound has no output to make up for a short input. */
-	const char		*tokens = o->medium == MEDIUM_DATA ? "1" :
-				    INPUT_TOKENS;
-	const char *const	 inputs[][2] = { { "in", tokens },
-				    { "text", tokens },
-				    { "seconds", SECONDS } };
-	const struct cost_rules	*c = &o->provider->cost;
-	struct json_object	*usage = NULL;
+	const char *tokens = o->medium == MEDIUM_DATA ? "1" : INPUT_TOKENS;
+	const char *const inputs[][2] = { { "in", tokens }, { "text", tokens },
+	    { "seconds", SECONDS } };
+	const struct cost_rules *c = &o->provider->cost;
+	struct json_object *usage = NULL;
 
-	for (size_t i = 0; c->format != NULL &&
-	    i < sizeof(inputs) / sizeof(*inputs); i++) {
-		const int	 found = find_usage(c, inputs[i][0]);
+	for (size_t i = 0; c->format != NULL && i < countof(inputs); i++) {
+		const int found = find_usage(c, inputs[i][0]);
 
 		if (found >= 0)
 			(void)put_number(r, &c->usages.v[found], inputs[i][1]);
@@ -103,29 +102,26 @@ static double
 read_back(const struct order *o, const struct task_context *task,
     bool has_result)
 {
-	struct answer		 answer;
-	struct cost_estimate	 partial;
-	struct reply		 r;
-	struct view		 view;
-	struct buf		 clean = { .data = NULL };
-	char			*cost = NULL, *currency = NULL;
-	void			*head;
-	double			 amount = 0;
+	SCOPED(reply_done) struct reply r = {};
+	struct answer answer;
 
 	reply_init(&r);
 	bill_put(&r, o);
-	head = reply_as_answer(&r, &answer);
-	if (head != NULL && view_open(&view, &answer, &clean) == 0)
-		(void)cost_of(o->provider, task, &view, has_result, &cost,
-		    &currency, &partial);
-	if (cost != NULL)
-		amount = pricelist_number(cost);
-	mem_free(cost);
-	mem_free(currency);
-	mem_free(head);
-	buf_done(&clean);
-	reply_done(&r);
-	return amount;
+
+	SCOPED_TEXT char *head = reply_as_answer(&r, &answer);
+	SCOPED_BUF struct buf clean = {};
+	struct view view;
+	if (head == NULL || view_open(&view, &answer, &clean) != 0)
+		return 0;
+
+	SCOPED_TEXT char *cost = NULL;
+	SCOPED_TEXT char *currency = NULL;
+	struct cost_estimate partial;
+	(void)cost_of(o->provider, task, &view, has_result, &cost, &currency,
+	    &partial);
+	if (cost == NULL)
+		return 0;
+	return pricelist_number(cost);
 }
 
 static void
@@ -171,17 +167,20 @@ usual_quantity(const struct order *o, const char *unit)
 static bool
 plan_units(struct order *o, const struct task_context *task, double price)
 {
-	const struct cost_terms	*usages = &o->provider->cost.usages;
+	const struct cost_terms *usages = &o->provider->cost.usages;
 
 	for (o->usage = 0; (size_t)o->usage < usages->count; o->usage++) {
-		double	 each;
+		const char *unit = usages->v[o->usage].name;
 
 		set_quantity(o, 1);
-		each = read_back(o, task, false);
+
+		const double each = read_back(o, task, false);
 		if (each <= 0)
 			continue;
-		set_quantity(o, price > 0 ? price / each :
-		    usual_quantity(o, usages->v[o->usage].name));
+		if (price > 0)
+			set_quantity(o, price / each);
+		else
+			set_quantity(o, usual_quantity(o, unit));
 		return true;
 	}
 	o->quantity[0] = '\0';
@@ -209,11 +208,9 @@ plan_tokens(struct order *o, const struct task_context *task, double price)
 static void
 plan_money(struct order *o, double price)
 {
-	const char	*estimate = providers_estimate(o);
-
 	if (price <= 0)
-		price = pricelist_number(estimate != NULL ? estimate :
-		    usual_prices[o->medium]);
+		price = pricelist_number(text_or(providers_estimate(o),
+		    usual_prices[o->medium]));
 	o->usage = -1;
 	set_quantity(o, price / pricelist_number(o->provider->cost.scale));
 }
@@ -239,34 +236,34 @@ bool
 bill_failure(struct reply *r, const struct order *o, bool is_poll,
     char ret_price[AMOUNT_LEN])
 {
-	struct submit_verdict	 v = { .class = SUBMIT_FAILED };
-	struct task_context	 task;
-	struct answer		 answer;
-	struct view		 view;
-	struct buf		 clean = { .data = NULL };
-	void			*head = reply_as_answer(r, &answer);
-	bool			 is_refused, is_known;
+	SCOPED(submit_verdict_done) struct submit_verdict v = {
+		.class = SUBMIT_FAILED
+	};
+	struct answer answer;
+	SCOPED_TEXT char *head = reply_as_answer(r, &answer);
+	SCOPED_BUF struct buf clean = {};
+	struct task_context task;
+	struct view view;
 
 	read_task(o, &task);
-	if (head != NULL && !is_poll)
+	if (head != NULL && !is_poll) {
 		(void)provider_read_submit(o->provider, &task, &answer, &v);
-	else if (head != NULL && view_open(&view, &answer, &clean) == 0) {
+	} else if (head != NULL && view_open(&view, &answer, &clean) == 0) {
 		view.task = &task;
 		(void)cost_waive(o->provider, &view, &v.cost, &v.currency);
 	}
-	is_refused = v.class == SUBMIT_REJECTED ||
-	    v.class == SUBMIT_THROTTLED || v.class == SUBMIT_ACCOUNT;
-	is_known = is_refused || v.class == SUBMIT_FAILED;
-	if (is_refused)
-		format_amount(0, ret_price);
-	else if (is_known && (v.cost != NULL || v.estimate.amount[0] != '\0'))
-		format_amount(pricelist_number(v.cost != NULL ? v.cost :
-		    v.estimate.amount), ret_price);
-	submit_verdict_done(&v);
-	mem_free(head);
-	buf_done(&clean);
 	reply_done(r);
-	return is_known;
+	if (v.class == SUBMIT_REJECTED || v.class == SUBMIT_THROTTLED ||
+	    v.class == SUBMIT_ACCOUNT) {
+		format_amount(0, ret_price);
+		return true;
+	}
+	if (v.class != SUBMIT_FAILED)
+		return false;
+	if (v.cost != NULL || v.estimate.amount[0] != '\0')
+		format_amount(pricelist_number(text_or(v.cost,
+		    v.estimate.amount)), ret_price);
+	return true;
 }
 
 bool
@@ -278,17 +275,17 @@ bill_is_amount(const struct order *o)
 bool
 bill_plan(struct order *o, const char *scripted, char ret_price[AMOUNT_LEN])
 {
-	const struct cost_rules	*c = &o->provider->cost;
-	struct task_context	 task;
-	struct bound		 bound;
-	double			 price = 0, booked;
-	bool			 takes_price = false;
+	const struct cost_rules *c = &o->provider->cost;
+	struct task_context task;
+	struct bound bound;
+	double price = 0;
+	bool takes_price = false;
 
 	read_task(o, &task);
 	if (provider_bound(o->provider, &task, &bound) == 0 &&
 	    bound.amount[0] != '\0' && (c->format == NULL || bound.is_listed))
-		price = pricelist_number(bound.guess[0] != '\0' ? bound.guess :
-		    bound.amount);
+		price = pricelist_number(text_filled_or(bound.guess,
+		    bound.amount));
 	if (scripted[0] != '\0')
 		price = pricelist_number(scripted);
 	if (c->format != NULL) {
@@ -299,7 +296,8 @@ bill_plan(struct order *o, const char *scripted, char ret_price[AMOUNT_LEN])
 	} else {
 		takes_price = plan_units(o, &task, price);
 	}
-	booked = read_back(o, &task, true);
+
+	const double booked = read_back(o, &task, true);
 	if (booked > 0)
 		price = booked;
 	if (price > 0)

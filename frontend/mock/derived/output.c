@@ -5,6 +5,7 @@
 
 #include "common/codec.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/mock/derived/derived.h"
 #include "provider/links.h"
@@ -52,40 +53,33 @@ find_rule(const struct order *o)
 static struct json_object *
 new_base64(const char *prefix, const void *data, size_t len)
 {
-	char			*text = mem_alloc(strlen(prefix) + 2 * len + 5);
-	struct json_object	*value;
+	SCOPED_TEXT char *text = mem_alloc(strlen(prefix) + 2 * len + 5);
 
 	if (text == NULL)
 		return NULL;
 	text_base64(data, len, stpcpy(text, prefix));
-	value = json_object_new_string(text);
-	mem_free(text);
-	return value;
+	return json_object_new_string(text);
 }
 
 static struct json_object *
 new_file(const struct order *o, int index, const char *encoding)
 {
-	const uint8_t		*data = buf_head(&o->files[index]);
-	const size_t		 len = buf_left(&o->files[index]);
-	struct json_object	*value;
-	struct buf		 text;
+	const uint8_t *data = buf_head(&o->files[index]);
+	const size_t len = buf_left(&o->files[index]);
+	SCOPED_BUF struct buf text = { .max = ENCODED_MAX };
 
 	if (strcmp(encoding, "base64") == 0)
 		return new_base64("", data, len);
-	buf_init(&text, ENCODED_MAX);
 	if (strcmp(encoding, "hex") == 0) {
 		for (size_t i = 0; i < len; i++)
 			(void)buf_printf(&text, "%02x", data[i]);
-		value = json_object_new_string(buf_text(&text));
-	} else if (strcmp(encoding, "link") == 0) {
-		(void)buf_printf(&text, "data:%s;base64,", o->type);
-		value = new_base64(buf_text(&text), data, len);
-	} else {
-		value = json_object_new_string(o->links[index]);
+		return json_object_new_string(buf_text(&text));
 	}
-	buf_done(&text);
-	return value;
+	if (strcmp(encoding, "link") == 0) {
+		(void)buf_printf(&text, "data:%s;base64,", o->type);
+		return new_base64(buf_text(&text), data, len);
+	}
+	return json_object_new_string(o->links[index]);
 }
 
 static void
@@ -107,23 +101,27 @@ has_timestamps(const struct order *o)
 static struct json_object *
 new_alignment(const char *text)
 {
-	struct json_object	*ret = json_tokener_parse("{\"characters\":[],"
-				    "\"character_start_times_seconds\":[],"
-				    "\"character_end_times_seconds\":[]}");
-	struct json_object_iter	 it;
+	struct json_object *characters = json_object_new_array();
+	struct json_object *starts = json_object_new_array();
+	struct json_object *ends = json_object_new_array();
+	const bool has_lists = characters != NULL && starts != NULL &&
+	    ends != NULL;
 
-	for (int n = 0, len; ret != NULL && *text != '\0'; n++, text += len) {
-		int	 list = 0;
-
+	for (int n = 0, len; has_lists && *text != '\0'; n++, text += len) {
 		for (len = 1; (text[len] & 0xc0) == 0x80;)
 			len++;
-		json_object_object_foreachC(ret, it) {
-			(void)json_object_array_add(it.val, list == 0 ?
-			    json_object_new_string_len(text, len) :
-			    json_object_new_double((n + list - 1) / 10.0));
-			list++;
-		}
+		(void)json_object_array_add(characters,
+		    json_object_new_string_len(text, len));
+		(void)json_object_array_add(starts,
+		    json_object_new_double(n / 10.0));
+		(void)json_object_array_add(ends,
+		    json_object_new_double((n + 1) / 10.0));
 	}
+
+	struct json_object *ret = json_object_new_object();
+	put_sibling(ret, "characters", characters);
+	put_sibling(ret, "character_start_times_seconds", starts);
+	put_sibling(ret, "character_end_times_seconds", ends);
 	return ret;
 }
 
@@ -315,10 +313,10 @@ output_link(const struct order *o, int index, const char *ending)
 	    index, ending);
 }
 
-static int
+static void
 put_event(struct buf *out, struct json_object *event)
 {
-	return buf_printf(out, "data: %s\n\n",
+	buf_printf(out, "data: %s\n\n",
 	    json_object_to_json_string_ext(event, JSON_C_TO_STRING_PLAIN));
 }
 
@@ -326,22 +324,25 @@ put_event(struct buf *out, struct json_object *event)
 int
 output_put_events(struct buf *out, struct reply *r, const struct order *o)
 {
-	const struct stream_rules	*rules = &o->provider->stream_rules;
-	struct json_object		*result = r->json, *delta;
-	int				 rc = 0;
+	const struct stream_rules *rules = &o->provider->stream_rules;
+	struct json_object *result = r->json;
 
 	if (o->provider->is_sync || rules->unwrap.count == 0 ||
-	    rules->done.count == 0)
-		return put_event(out, result);
-	delta = json_tokener_parse("{\"event_type\":\"step.delta\",\"index\":0,"
-	    "\"delta\":{\"type\":\"text\"}}");
+	    rules->done.count == 0) {
+		put_event(out, result);
+		return buf_status(out);
+	}
+
+	struct json_object *delta = json_tokener_parse("{\"event_type\":"
+	    "\"step.delta\",\"index\":0,\"delta\":{\"type\":\"text\"}}");
 	put_sibling(json_object_object_get(delta, "delta"), "text",
 	    json_object_new_string(o->text));
 	if (o->medium == MEDIUM_TEXT && o->call == NULL)
-		rc = put_event(out, delta);
+		put_event(out, delta);
 	json_object_put(delta);
 	r->json = NULL;
 	(void)reply_set_nth(r, &rules->unwrap.v[0], 0, result);
 	reply_satisfy(r, &rules->done.v[0]);
-	return rc == 0 ? put_event(out, r->json) : rc;
+	put_event(out, r->json);
+	return buf_status(out);
 }

@@ -5,8 +5,9 @@
 
 #include <time.h>
 
+#include "common/choice.h"
 #include "common/log.h"
-#include "common/mem.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/mock/derived/derived.h"
@@ -60,27 +61,27 @@ is_stale(const char *name)
 static void
 read_again(void)
 {
-	struct conf	*next = NULL;
-	char		*error = NULL;
+	struct conf *next = NULL;
+	SCOPED_TEXT char *error = NULL;
 
 	read_at = time(NULL);
-	if (conf_load(path, &next, &error) == 0) {
-		conf_free(&conf);
-		conf = next;
-	} else {
-		log_warnx("%s", error != NULL ? error : "out of memory");
+	if (conf_load(path, &next, &error) != 0) {
+		log_warnx("%s", text_or(error, "out of memory"));
+		return;
 	}
-	mem_free(error);
+	conf_free(&conf);
+	conf = next;
 }
 
 const struct provider *
 providers_find(const char *name)
 {
-	const struct conf_provider	*p;
-
 	if (path != NULL && is_stale(name))
 		read_again();
-	p = conf != NULL ? conf_find_provider(conf, name) : NULL;
+	if (conf == NULL)
+		return NULL;
+
+	const struct conf_provider *p = conf_find_provider(conf, name);
 	return p != NULL ? p->provider : NULL;
 }
 
@@ -95,10 +96,10 @@ providers_vendor(const char *name)
 const char *
 providers_gateway(void)
 {
-	static char	 own[32];
+	static char own[32];
 
 	(void)snprintf(own, sizeof(own), "127.0.0.1:%d", conf->mock_port);
-	return conf->gateway.listen != NULL ? conf->gateway.listen : own;
+	return text_or(conf->gateway.listen, own);
 }
 
 const char *

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "frontend/mock/derived/derived.h"
@@ -29,11 +30,13 @@ reply_done(struct reply *r)
 static int64_t
 index_of(const char *segment, size_t nth)
 {
-	int64_t	 index;
+	int64_t index;
 
 	if (segment[0] == '*')
 		return (int64_t)nth;
-	return num_parse_i64(segment, 0, INDEX_MAX, &index) == 0 ? index : -1;
+	if (num_parse_i64(segment, 0, INDEX_MAX, &index) != 0)
+		return -1;
+	return index;
 }
 
 static struct json_object *
@@ -68,11 +71,13 @@ put_child(struct json_object *parent, const char *segment, size_t nth,
 static struct json_object *
 replacement(struct json_object *value, const char *segment)
 {
-	if (index_of(segment, 0) >= 0)
-		return json_object_is_type(value, json_type_array) ? NULL :
-		    json_object_new_array();
-	return json_object_is_type(value, json_type_object) ? NULL :
-	    json_object_new_object();
+	const bool is_index = index_of(segment, 0) >= 0;
+
+	if (is_index && !json_object_is_type(value, json_type_array))
+		return json_object_new_array();
+	if (!is_index && !json_object_is_type(value, json_type_object))
+		return json_object_new_object();
+	return NULL;
 }
 
 /* "*[TYPE]" takes only the elements of that type. */
@@ -214,7 +219,5 @@ member_search(struct json_object *in, const char *name)
 const char *
 member_text(struct json_object *in, const char *name)
 {
-	const char	*text = json_object_get_string(member_search(in, name));
-
-	return text != NULL ? text : "";
+	return text_or_empty(json_object_get_string(member_search(in, name)));
 }

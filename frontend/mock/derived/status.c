@@ -1,12 +1,13 @@
 /*
  * status.c - how far a request is, in the words of its provider file.
  */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/mock/derived/derived.h"
 #include "provider/parts.h"
@@ -100,8 +101,9 @@ poll_has_stage(const struct provider *p, enum stage stage)
 static const struct predicates *
 end_failures(const struct provider *p)
 {
-	return p->is_sync ? &p->submit_rules.preds[SUBMIT_FAILED] :
-	    &p->result_rules.preds[POLL_FAILED];
+	if (p->is_sync)
+		return &p->submit_rules.preds[SUBMIT_FAILED];
+	return &p->result_rules.preds[POLL_FAILED];
 }
 
 bool
@@ -117,21 +119,18 @@ status_has_stage(const struct order *o, enum stage stage)
 static void
 put_state(struct reply *r, const struct order *o, enum stage stage)
 {
-	const struct poll_rules	*rules = &o->provider->poll_rules;
-	const struct words	*words = &rules->words[classes[stage]];
+	const struct poll_rules *rules = &o->provider->poll_rules;
+	const struct words *words = &rules->words[classes[stage]];
 	const struct served_state state = { .id = o->id, .model = o->model,
-				    .base = o->provider->base,
-				    .class = classes[stage],
-				    .now_s = time(NULL) };
-	struct buf		 text;
+	    .base = o->provider->base, .class = classes[stage],
+	    .now_s = time(NULL) };
+	SCOPED_BUF struct buf text = { .max = STATE_MAX };
 
 	reply_init(r);
-	buf_init(&text, STATE_MAX);
 	if (provider_write_state(o->provider, &state, &text) == 0) {
 		json_object_put(r->json);
 		r->json = json_tokener_parse(buf_text(&text));
 	}
-	buf_done(&text);
 	reply_set_first(r, &rules->id, o->id);
 	if (stage == STAGE_FAILED)
 		put_error(r, &rules->error, FAILURE);
@@ -179,13 +178,19 @@ status_put_accepted(struct reply *r, const struct order *o)
 static void
 put_result_url(struct reply *r, const struct order *o)
 {
-	const struct template	*url = &o->provider->result.urls.v[0];
+	const struct template *url = &o->provider->result.urls.v[0];
 
-	for (size_t i = 0; i < url->count; i++)
-		if (url->parts[i].place == PLACE_POLL)
-			(void)reply_set_nth(r, &url->parts[i].selector, 0,
-			    i == 0 ? new_url(o, "result") :
+	for (size_t i = 0; i < url->count; i++) {
+		const struct selector *at = &url->parts[i].selector;
+
+		if (url->parts[i].place != PLACE_POLL)
+			continue;
+		if (i == 0)
+			(void)reply_set_nth(r, at, 0, new_url(o, "result"));
+		else
+			(void)reply_set_nth(r, at, 0,
 			    json_object_new_string(o->id));
+	}
 }
 
 static bool
@@ -243,18 +248,17 @@ static enum submit_class
 class_of(const struct reply *r, const struct provider *p)
 {
 	const struct task_context task = { .input = "{}", .input_len = 2,
-				    .model = "", .own_id = "" };
-	enum submit_class	 class = SUBMIT_UNKNOWN;
-	struct submit_verdict	 verdict;
-	struct answer		 answer;
-	void			*head = reply_as_answer(r, &answer);
+	    .model = "", .own_id = "" };
+	struct answer answer;
+	SCOPED_TEXT char *head = reply_as_answer(r, &answer);
+	struct submit_verdict verdict;
 
-	if (head != NULL &&
-	    provider_read_submit(p, &task, &answer, &verdict) == 0) {
-		class = verdict.class;
-		submit_verdict_done(&verdict);
-	}
-	mem_free(head);
+	if (head == NULL ||
+	    provider_read_submit(p, &task, &answer, &verdict) != 0)
+		return SUBMIT_UNKNOWN;
+
+	const enum submit_class class = verdict.class;
+	submit_verdict_done(&verdict);
 	return class;
 }
 
@@ -272,7 +276,7 @@ put_status(struct reply *r, const struct provider *p, int status,
 {
 	static const enum submit_class listed[] = { SUBMIT_REJECTED,
 	    SUBMIT_THROTTLED, SUBMIT_ACCOUNT, SUBMIT_FAILED };
-	size_t	 count = sizeof(listed) / sizeof(*listed);
+	size_t count = countof(listed);
 
 	reply_init(r);
 	r->status = status;
@@ -292,10 +296,9 @@ void
 status_put_refusal(struct reply *r, const struct provider *p, int status,
     const char *message)
 {
-	static const int	 rejections[] = { 400, 422, 404, 413 };
+	static const int rejections[] = { 400, 422, 404, 413 };
 
-	for (size_t i = 0; status == 0 &&
-	    i < sizeof(rejections) / sizeof(*rejections); i++) {
+	for (size_t i = 0; status == 0 && i < countof(rejections); i++) {
 		if (put_status(r, p, rejections[i], message) == SUBMIT_REJECTED)
 			return;
 		reply_done(r);
