@@ -59,8 +59,8 @@ fuzz_seed(void)
 		key[i] = (char)('a' + arc4random_uniform(26));
 	for (size_t i = 0; i < shipped->nproviders; i++)
 		add_seed(shipped->providers[i].desc->name, "m");
-	fuzz_expect(models_read(&all, shipped) && models_list(&all),
-	    "the price list is read");
+	models_read(&all, shipped);
+	models_list(&all);
 	for (size_t i = 0; i < all.count; i++)
 		add_seed(all.v[i].provider, all.v[i].name);
 	models_done(&all);

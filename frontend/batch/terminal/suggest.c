@@ -116,8 +116,7 @@ find_provider(const struct conf *conf, const char *name)
 
 	SCOPED(models_done) struct models all = {};
 
-	if (!models_read(&all, conf))
-		return NULL;
+	models_read(&all, conf);
 
 	const char *chosen = models_choose(&all, name);
 

@@ -5,7 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/lib/opts/opts.h"
 
@@ -39,10 +41,9 @@ again_set_directory(const char *dir)
 void
 again_print_word(FILE *out, const char *word)
 {
-	char	*quoted = words_quote(word);
+	SCOPED_TEXT char *quoted = words_quote(word);
 
-	(void)fprintf(out, " %s", quoted != NULL ? quoted : "<out of memory>");
-	mem_free(quoted);
+	(void)fprintf(out, " %s", text_or(quoted, "<out of memory>"));
 }
 
 void
@@ -166,7 +167,7 @@ keeps_start(int i, const struct again *change)
 void
 again_print(FILE *out, const struct again *change)
 {
-	const bool	 is_short = may_shorten(change);
+	const bool is_short = may_shorten(change);
 
 	(void)fputs("   ", out);
 	if (directory != NULL && !is_short && !change->is_for_storing) {
@@ -179,21 +180,22 @@ again_print(FILE *out, const struct again *change)
 	for (int i = 0; i < opts_line.nstart; i++)
 		if (keeps_start(i, change))
 			again_print_word(out, opts_line.start[i]);
-	(is_short ? print_short : print_full)(out, change);
+	if (is_short)
+		print_short(out, change);
+	else
+		print_full(out, change);
 	(void)fputc('\n', out);
 }
 
 char *
 again_command(const char *option, const char *value)
 {
-	char	*program = words_quote(program_invocation_name);
-	char	*quoted = value != NULL ? words_quote(value) : NULL;
-	char	*command;
+	SCOPED_TEXT char *program = words_quote(program_invocation_name);
+	if (program == NULL || value == NULL)
+		return scope_take(&program);
 
-	if (program == NULL || quoted == NULL)
-		return program;
-	command = mem_printf("%s %s %s", program, option, quoted);
-	mem_free(program);
-	mem_free(quoted);
-	return command;
+	SCOPED_TEXT char *quoted = words_quote(value);
+	if (quoted == NULL)
+		return scope_take(&program);
+	return mem_printf("%s %s %s", program, option, quoted);
 }

@@ -6,7 +6,8 @@
 #include <string.h>
 
 #include "common/buf.h"
-#include "common/mem.h"
+#include "common/choice.h"
+#include "common/scope.h"
 #include "provider/json.h"
 
 enum { SENTENCES_MAX = 2048 };
@@ -37,7 +38,8 @@ limits_read(struct jtext report, struct limit_use *ret)
 static void
 print_holder(const struct cli *cli, struct jtext holder, FILE *out)
 {
-	char	*text = NULL, *command = NULL;
+	SCOPED_TEXT char *text = NULL;
+	SCOPED_TEXT char *command = NULL;
 
 	if (jtext_dup_text(jtext_child(holder, "text"), &text) == 0)
 		term_wrap(cli, out, "  ", "  ", text);
@@ -45,29 +47,26 @@ print_holder(const struct cli *cli, struct jtext holder, FILE *out)
 	    jtext_dup_text(jtext_child(holder, "command"), &command) == 0)
 		(void)fprintf(out, "  What it does not use is free again once "
 		    "its command has finished:\n    %s\n", command);
-	mem_free(command);
-	mem_free(text);
 }
 
 void
 limits_explain(const struct cli *cli, const struct limit_use *u, FILE *out)
 {
-	const bool	 is_own = strcmp(u->owner, "payonce batch") == 0 ||
-			    strcmp(u->owner, "payonce run") == 0;
+	const bool is_own = strcmp(u->owner, "payonce batch") == 0 ||
+	    strcmp(u->owner, "payonce run") == 0;
+	SCOPED_BUF struct buf used = { .max = SENTENCES_MAX };
+	SCOPED_BUF struct buf text = { .max = SENTENCES_MAX };
 	struct jtext_iter it;
-	struct jtext	 holder;
-	struct buf	 used, text;
-	char		 limit[80];
+	struct jtext holder;
+	char limit[80];
 
-	buf_init(&used, SENTENCES_MAX);
-	buf_init(&text, SENTENCES_MAX);
 	words_price(u->limit, u->currency, limit, sizeof(limit));
 	words_add_money(&used, u->spent, u->currency, "spent");
 	words_add_money(&used, u->reserved, u->currency, "reserved");
 	words_add_money(&used, u->at_risk, u->currency, "at risk");
 	(void)buf_printf(&text, "The %s%s (%s) has no room for the most that "
 	    "the next request can cost: %s.", is_own ? "limit" : "budget ",
-	    is_own ? "" : u->name, limit, buf_text(&used));
+	    text_if(!is_own, u->name), limit, buf_text(&used));
 	if (u->at_risk[0] != '\0')
 		(void)buf_puts(&text, " A lost response counts with the most "
 		    "that it can have cost, which is much more without a limit "
@@ -79,8 +78,6 @@ limits_explain(const struct cli *cli, const struct limit_use *u, FILE *out)
 	jtext_iter_init(&it, u->holders);
 	while (u->holders.at != NULL && jtext_iter_next(&it, NULL, &holder))
 		print_holder(cli, holder, out);
-	buf_done(&used);
-	buf_done(&text);
 }
 
 void
@@ -88,8 +85,8 @@ limits_advise_instance(const struct limit_use *u, FILE *out,
     const char *command)
 {
 	(void)fprintf(out, "  To raise it, also while a command is waiting:\n"
-	    "    %s budget --limit %s --per %s\n", command != NULL ? command :
-	    "payonce", u->enough, u->per);
+	    "    %s budget --limit %s --per %s\n", text_or(command, "payonce"),
+	    u->enough, u->per);
 }
 
 void

@@ -51,8 +51,10 @@ line_print_word(const char *word)
 void
 line_print_additions(const struct line *l)
 {
-	(void)fputs(l->adds_money ? " --real-money" : "", stderr);
-	(void)fputs(l->adds_keys ? " --env-file .env" : "", stderr);
+	if (l->adds_money)
+		(void)fputs(" --real-money", stderr);
+	if (l->adds_keys)
+		(void)fputs(" --env-file .env", stderr);
 }
 
 void
@@ -66,17 +68,21 @@ line_print_all(const struct line *l, enum arg_role role)
 void
 line_print_opening(const struct line *l, bool has_placeholder)
 {
-	const struct cli	*cli = l->cli;
-
-	(void)fprintf(stderr, "payonce %s: %s", cli->verb->name, l->missing[0]);
+	(void)fprintf(stderr, "payonce %s: %s", l->cli->verb->name,
+	    l->missing[0]);
 	for (size_t i = 1; i < l->nmissing; i++)
-		(void)fprintf(stderr, "%s%s", i + 1 < l->nmissing ? ", " :
-		    " and ", l->missing[i]);
-	(void)fprintf(stderr, " %s missing\n  %s%s:\n   ", l->nmissing > 1 ?
-	    "are" : "is", has_placeholder ? "Fill in the capitals of this "
-	    "command" : "The complete command", l->adds_keys ?
-	    ", which buys with the API keys in ./.env" : l->adds_money ?
-	    ", which buys with your own API keys" : "");
+		(void)fprintf(stderr, "%s%s",
+		    i + 1 < l->nmissing ? ", " : " and ", l->missing[i]);
+	(void)fprintf(stderr, " %s missing\n", l->nmissing > 1 ? "are" : "is");
+	if (has_placeholder)
+		(void)fputs("  Fill in the capitals of this command", stderr);
+	else
+		(void)fputs("  The complete command", stderr);
+	if (l->adds_keys)
+		(void)fputs(", which buys with the API keys in ./.env", stderr);
+	else if (l->adds_money)
+		(void)fputs(", which buys with your own API keys", stderr);
+	(void)fputs(":\n   ", stderr);
 	for (int i = 0; i < opts_line.nstart; i++)
 		line_print_word(opts_line.start[i]);
 }
@@ -92,13 +98,12 @@ line_is_file(const char *word)
 void
 line_copy_stem(const char *path, char ret[STEM_MAX])
 {
-	const char	*slash = strrchr(path, '/');
-	const char	*base = slash != NULL ? slash + 1 : path;
-	const char	*dot = strrchr(base, '.');
-	char		 stem[STEM_MAX];
+	const char *base = basename(path);
+	const char *dot = strrchr(base, '.');
+	const int len = dot != NULL ? (int)(dot - base) : STEM_MAX - 1;
+	char stem[STEM_MAX];
 
-	(void)snprintf(stem, sizeof(stem), "%.*s", dot != NULL ?
-	    (int)(dot - base) : STEM_MAX - 1, base);
+	(void)snprintf(stem, sizeof(stem), "%.*s", len, base);
 	stem[text_valid_len(stem, strlen(stem))] = '\0';
 	if (stem[0] != '-' && text_is_run_name(stem))
 		(void)strlcpy(ret, stem, STEM_MAX);

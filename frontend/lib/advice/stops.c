@@ -2,9 +2,12 @@
  * stops.c - the closing advice of a batch or run: why tasks have stopped, and
  * the steps of causes.c as variants of the command line.
  */
+#include <stdcountof.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/lib/advice/again.h"
 #include "provider/json.h"
 
@@ -48,19 +51,21 @@ say_risk(const struct stops *s, struct jtext stop)
 static void
 offer_candidates(const struct stops *s, struct jtext stop)
 {
-	const struct jtext	 candidates = jtext_child(stop, "candidates");
-	struct cli		 cli = *s->cli;
-	char			 task[WORD_MAX], *ids = NULL;
+	const struct jtext candidates = jtext_child(stop, "candidates");
+	SCOPED_TEXT char *ids = NULL;
 
-	if (jtext_is_empty(candidates) || s->command == NULL)
+	if (jtext_is_empty(candidates) || s->command == NULL ||
+	    jtext_dup_text(candidates, &ids) != 0)
 		return;
+
+	SCOPED_TEXT char *command = mem_strdup(s->command);
+	struct cli cli = *s->cli;
+	char task[WORD_MAX];
+
+	cli.command = command;
 	(void)snprintf(task, sizeof(task), "%lld",
 	    (long long)json_count(jtext_child(stop, "task")));
-	cli.command = mem_strdup(s->command);
-	if (cli.command != NULL && jtext_dup_text(candidates, &ids) == 0)
-		advice_print_candidates(&cli, s->out, "  ", task, ids);
-	mem_free(cli.command);
-	mem_free(ids);
+	advice_print_candidates(&cli, s->out, "  ", task, ids);
 }
 
 /*
@@ -95,27 +100,28 @@ explain_parked(struct stops *s, struct jtext stop, const char *cause,
 static void
 explain(struct stops *s, struct jtext stop)
 {
-	const int64_t	 n = json_count(jtext_child(stop, "tasks"));
-	const int64_t	 carriers = json_count(jtext_child(stop, "carriers"));
-	char		 cause[WORD_MAX] = "", status[WORD_MAX] = "";
-	char		 reason[WORD_MAX] = "", *detail = NULL;
+	const int64_t n = json_count(jtext_child(stop, "tasks"));
+	const int64_t carriers = json_count(jtext_child(stop, "carriers"));
+	char cause[WORD_MAX] = "", status[WORD_MAX] = "", reason[WORD_MAX] = "";
+	SCOPED_TEXT char *detail = NULL;
 
 	json_copy(jtext_child(stop, "cause"), cause, sizeof(cause));
 	json_copy(jtext_child(stop, "status"), status, sizeof(status));
 	json_copy(jtext_child(stop, "reason"), reason, sizeof(reason));
 	if (jtext_type(jtext_child(stop, "detail")) == JTEXT_STRING)
 		(void)jtext_dup_text(jtext_child(stop, "detail"), &detail);
-	(void)fprintf(s->out, "%s%lld %s%s%s%s", s->prefix, (long long)n,
-	    s->noun, n == 1 ? "" : "s", strcmp(status, "FAILED") == 0 ? " " :
-	    n == 1 ? " is " : " are ", words_status(status));
+	(void)fprintf(s->out, "%s%lld %s%s ", s->prefix, (long long)n, s->noun,
+	    plural_s(n));
+	if (strcmp(status, "FAILED") != 0)
+		(void)fputs(plural(n, "is ", "are "), s->out);
+	(void)fputs(words_status(status), s->out);
 	if (carriers > 0)
-		(void)fprintf(s->out, " with %lld vendor batch%s",
-		    (long long)carriers, carriers == 1 ? "" : "es");
+		(void)fprintf(s->out, " with %lld vendor %s",
+		    (long long)carriers, plural(carriers, "batch", "batches"));
 	(void)fputs(":\n", s->out);
 	if (detail == NULL || !is_error_response(reason))
 		say(s, words_reason(status, reason));
 	say(s, detail);
-	mem_free(detail);
 	s->steps |= cause_find(cause)->steps;
 	if (strcmp(status, "OUTCOME_UNKNOWN") == 0)
 		explain_parked(s, stop, cause, reason);
@@ -139,13 +145,13 @@ stops_explain(struct stops *s, struct jtext causes)
 static unsigned int
 keep_one_retry(unsigned int steps)
 {
-	static const enum step	 order[] = { STEP_BUY, STEP_SEARCH_AND_ASK,
+	static const enum step order[] = { STEP_BUY, STEP_SEARCH_AND_ASK,
 	    STEP_BUY_IF_UNLISTED, STEP_BUY_IF_ABSENT, STEP_TAKE_MATCH,
 	    STEP_KEEP_POLLING };
-	bool			 has_one = false;
+	bool has_one = false;
 
-	for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
-		const unsigned int	 step = 1u << order[i];
+	for (size_t i = 0; i < countof(order); i++) {
+		const unsigned int step = 1u << order[i];
 
 		/* The others then have --yes, and so are another command. */
 		if (order[i] == STEP_SEARCH_AND_ASK && !again_can_ask())
@@ -173,13 +179,11 @@ distinct(unsigned int steps)
 static void
 introduce(const struct stops *s, enum step n)
 {
-	char	*effect;
-
 	(void)fprintf(s->out, "  %s", next_steps[n].text);
 	if (s->effects[n] != NULL) {
-		effect = term_clean(s->effects[n]);
-		(void)fprintf(s->out, ". %s", effect != NULL ? effect : "");
-		mem_free(effect);
+		SCOPED_TEXT char *effect = term_clean(s->effects[n]);
+
+		(void)fprintf(s->out, ". %s", effect);
 	}
 	(void)fputs(":\n", s->out);
 }
@@ -187,14 +191,15 @@ introduce(const struct stops *s, enum step n)
 void
 stops_advise(const struct stops *s)
 {
-	const unsigned int	 only_batch = STEP(CORRECT_MODEL) |
-				    STEP(FULL_PRICE) | STEP(RETRY_CORRECTED) |
-				    STEP(RETRY);
-	const unsigned int	 steps = distinct(s->is_batch ? s->steps :
-				    s->steps & ~only_batch);
+	const unsigned int only_batch = STEP(CORRECT_MODEL) | STEP(FULL_PRICE) |
+	    STEP(RETRY_CORRECTED) | STEP(RETRY);
+	unsigned int steps = s->steps;
 
+	if (!s->is_batch)
+		steps &= ~only_batch;
+	steps = distinct(steps);
 	for (enum step n = 0; n < STEP_MAX; n++) {
-		const struct next_step	*step = &next_steps[n];
+		const struct next_step *step = &next_steps[n];
 
 		if (n == STEP_BUY_IF_ABSENT && s->shown_task > 0 &&
 		    s->command != NULL)

@@ -11,13 +11,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/codec.h"
 #include "common/err.h"
-#include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "common/sha256.h"
 #include "frontend/lib/command/attach.h"
+#include "frontend/lib/db/execute.h"
 #include "transfer/artifact.h"
 #include "transfer/store.h"
 
@@ -42,13 +45,13 @@ int
 attach_init(const struct cli *cli, struct attachments *a, const char *source,
     const char *extra)
 {
-	const bool	 is_pipe = source == NULL ||
-			    strcmp(source, "/dev/stdin") == 0 ||
-			    strncmp(source, "/dev/fd/", 8) == 0;
-	char		 copy[PATH_MAX];
+	const bool is_pipe = source == NULL ||
+	    strcmp(source, "/dev/stdin") == 0 ||
+	    strncmp(source, "/dev/fd/", 8) == 0;
+	char copy[PATH_MAX];
 
 	memset(a, 0, sizeof(*a));
-	(void)strlcpy(copy, is_pipe ? "" : source, sizeof(copy));
+	(void)strlcpy(copy, text_if(!is_pipe, source), sizeof(copy));
 	if (realpath(dirname(copy), a->roots[0]) == NULL)
 		a->roots[0][0] = '\0';
 	if (extra != NULL && realpath(extra, a->roots[1]) == NULL)
@@ -82,14 +85,14 @@ is_under(const char *path, const char *root)
 static int
 locate(struct attachments *a, const char *name, char ret[PATH_MAX])
 {
-	char		 joined[3 * PATH_MAX];
-	struct stat	 st;
-	bool		 is_found = false;
+	char joined[3 * PATH_MAX];
+	struct stat st;
+	bool is_found = false;
 
 	errno = ENOENT;
 	for (int i = 0; i < 2 && !is_found; i++) {
 		(void)snprintf(joined, sizeof(joined), "%s/%s",
-		    name[0] == '/' ? "" : a->roots[i], name);
+		    text_if(name[0] != '/', a->roots[i]), name);
 		for (char *p = joined; (p = strchr(p, '\\')) != NULL; p++)
 			*p = '/';
 		is_found = a->roots[i][0] != '\0' &&
@@ -109,10 +112,12 @@ locate(struct attachments *a, const char *name, char ret[PATH_MAX])
 static int
 compare_paths(const void *a, const void *b)
 {
-	const struct attachment	*x = a, *y = b;
-	const int		 order = strcmp(x->path, y->path);
+	const struct attachment *x = a, *y = b;
+	const int order = strcmp(x->path, y->path);
 
-	return order != 0 ? order : strcmp(x->name, y->name);
+	if (order != 0)
+		return order;
+	return strcmp(x->name, y->name);
 }
 
 /* The name as the user wrote it, escaped as browsers do it in a form. */
@@ -132,60 +137,68 @@ set_name(struct attachment *f, const char *written)
 static int
 measure(struct attachment *f)
 {
-	struct stat	 st;
-	int		 fd = open(f->path, O_RDONLY | O_CLOEXEC), rc = PO_EIO;
+	SCOPED_FD int fd = open(f->path, O_RDONLY | O_CLOEXEC);
+	struct stat st;
 
-	if (fd != -1 && fstat(fd, &st) == 0) {
-		f->len = (size_t)st.st_size;
-		rc = sha256_file(fd, NULL, NULL, f->sha256);
-	}
-	fd_close(&fd);
-	return rc;
+	if (fd == -1 || fstat(fd, &st) != 0)
+		return PO_EIO;
+	f->len = (size_t)st.st_size;
+	return sha256_file(fd, NULL, NULL, f->sha256);
 }
 
 /* Each file is read once, however many rows name it. */
 static const struct attachment *
 find_or_add(struct attachments *a, char *path, const char *written)
 {
-	struct attachment	 key = { .path = path }, *f = NULL, **found;
-	int			 rc;
+	struct attachment key = { .path = path };
 
 	set_name(&key, written);
-	if ((found = tfind(&key, &a->by_path, compare_paths)) != NULL)
+
+	struct attachment **found = tfind(&key, &a->by_path, compare_paths);
+	if (found != NULL)
 		return *found;
-	rc = measure(&key);
-	if (rc == 0 && (f = mem_alloc(sizeof(*f) + strlen(path) + 1)) != NULL) {
-		*f = key;
-		f->path = memcpy(f + 1, path, strlen(path));
-		f->next = a->list;
-		if (tsearch(f, &a->by_path, compare_paths) != NULL) {
-			a->count++;
-			return a->list = f;
-		}
+
+	const int rc = measure(&key);
+	if (rc != 0) {
+		(void)refuse(a, path, po_strerrno(rc));
+		return NULL;
 	}
-	mem_free(f);
-	(void)refuse(a, path, po_strerrno(rc != 0 ? rc : PO_ENOMEM));
-	return NULL;
+
+	struct attachment *f = mem_alloc(sizeof(*f) + strlen(path) + 1);
+	*f = key;
+	f->path = memcpy(f + 1, path, strlen(path));
+	f->next = a->list;
+	if (tsearch(f, &a->by_path, compare_paths) == NULL) {
+		mem_free(f);
+		(void)refuse(a, path, po_strerrno(PO_ENOMEM));
+		return NULL;
+	}
+	a->count++;
+	a->list = f;
+	return f;
 }
 
 static int
 put_reference(struct attachments *a, struct jtext object, struct buf *out)
 {
-	const struct attachment	*f = NULL;
-	struct jtext		 as = jtext_child(object, "as");
-	char			*name = NULL, path[PATH_MAX];
-	int			 rc;
+	struct jtext as = jtext_child(object, "as");
 
 	if (as.at == NULL)
 		as = (struct jtext){ "\"auto\"", 6 };
 	if (!jtext_is(as, "auto") && !jtext_is(as, "file") &&
 	    !jtext_is(as, "base64") && !jtext_is(as, "upload"))
 		return refuse(a, "as", "expected auto, file, base64 or upload");
-	if ((rc = jtext_dup_text(jtext_child(object, "$file"), &name)) != 0)
+
+	SCOPED_TEXT char *name = NULL;
+	const int rc = jtext_dup_text(jtext_child(object, "$file"), &name);
+	if (rc != 0)
 		return rc;
-	if (locate(a, name, path) == 0)
-		f = find_or_add(a, path, name);
-	mem_free(name);
+
+	char path[PATH_MAX];
+	if (locate(a, name, path) != 0)
+		return PO_EINVAL;
+
+	const struct attachment *f = find_or_add(a, path, name);
 	if (f == NULL)
 		return PO_EINVAL;
 	if ((a->input_bytes += f->len) > ATTACH_MAX)
@@ -198,56 +211,64 @@ put_reference(struct attachments *a, struct jtext object, struct buf *out)
 static int
 check_not_local(struct attachments *a, struct jtext key, struct jtext value)
 {
-	char	*text = NULL, path[PATH_MAX];
-	int	 rc = 0;
+	const bool is_address = jtext_is(key, "from") ||
+	    memmem(key.at, key.len, "url", 3) != NULL;
+	if (!is_address || value.len >= PATH_MAX)
+		return 0;
 
-	if (value.len < PATH_MAX && (jtext_is(key, "from") ||
-	    memmem(key.at, key.len, "url", 3) != NULL) &&
-	    (rc = jtext_dup_text(value, &text)) == 0 &&
-	    attach_is_media_path(text) && text[0] != '/' &&
-	    (text[0] == '@' || locate(a, text, path) == 0))
-		rc = refuse(a, text, ATTACH_LOCAL "; attach it with "
-		    "{\"$file\": \"PATH\"}");
-	mem_free(text);
-	return rc;
+	SCOPED_TEXT char *text = NULL;
+	const int rc = jtext_dup_text(value, &text);
+	if (rc != 0)
+		return rc;
+	if (!attach_is_media_path(text) || text[0] == '/')
+		return 0;
+
+	char path[PATH_MAX];
+	if (text[0] != '@' && locate(a, text, path) != 0)
+		return 0;
+	return refuse(a, text, ATTACH_LOCAL "; attach it with "
+	    "{\"$file\": \"PATH\"}");
 }
 
 static int
 rewrite(struct attachments *a, struct jtext v, struct buf *out)
 {
-	const bool		 is_object = jtext_type(v) == JTEXT_OBJECT;
-	const char		*done = v.at;
-	struct jtext_iter	 it;
-	struct jtext		 key, value;
-	int			 rc = 0;
+	const bool is_object = jtext_type(v) == JTEXT_OBJECT;
+	const char *done = v.at;
+	struct jtext_iter it;
+	struct jtext key, value;
 
 	if (!is_object && jtext_type(v) != JTEXT_ARRAY)
 		return buf_put(out, v.at, v.len);
 	if (is_object && jtext_child(v, "$file").at != NULL)
 		return put_reference(a, v, out);
 	jtext_iter_init(&it, v);
-	while (rc == 0 && jtext_iter_next(&it, &key, &value)) {
+	while (jtext_iter_next(&it, &key, &value)) {
 		if (is_object && jtext_is(key, "input"))
 			a->input_bytes = 0;	/* the next step of a job */
-		rc = buf_put(out, done, (size_t)(value.at - done));
-		if (rc == 0 && is_object)
-			rc = check_not_local(a, key, value);
-		if (rc == 0)
-			rc = rewrite(a, value, out);
+
+		int rc = buf_put(out, done, (size_t)(value.at - done));
+		if (rc != 0)
+			return rc;
+		if (is_object && (rc = check_not_local(a, key, value)) != 0)
+			return rc;
+		if ((rc = rewrite(a, value, out)) != 0)
+			return rc;
 		done = value.at + value.len;
 	}
-	return rc != 0 ? rc : buf_put(out, done, (size_t)(v.at + v.len - done));
+	return buf_put(out, done, (size_t)(v.at + v.len - done));
 }
 
 int
 attach_rewrite(struct attachments *a, struct jtext v, struct buf *out)
 {
-	int	 rc;
-
 	a->input_bytes = 0;
-	rc = rewrite(a, v, out);
-	return rc == PO_ENOMEM ? refuse(a, "the input", "it exceeds 16 MB, or "
-	    "memory ran out") : rc;
+
+	const int rc = rewrite(a, v, out);
+	if (rc == PO_ENOMEM)
+		return refuse(a, "the input", "it exceeds 16 MB, or memory ran "
+		    "out");
+	return rc;
 }
 
 /* Returns 1, 0 if another command has stored the file, or -1 after an error. */
@@ -255,46 +276,48 @@ static int
 store_part(struct cli *cli, const struct attachment *f, const char *type,
     size_t at, const char *part, size_t len)
 {
-	char		 size[24], offset[24];
-	PGresult	*res;
-	int		 rc = -1;
+	char size[24], offset[24];
 
 	(void)snprintf(size, sizeof(size), "%zu", f->len);
 	(void)snprintf(offset, sizeof(offset), "%zu", at);
-	res = PQexecParams(cli->db, "SELECT payonce.attach_part($1, $2, $3, "
-	    "$4, $5, $6)", 6, NULL, (const char *[]){ f->sha256, type, f->name,
-	    size, offset, part }, (int [6]){ [5] = (int)len },
-	    (int [6]){ [5] = 1 }, 0);
-	if (PQresultStatus(res) == PGRES_TUPLES_OK)
-		rc = *PQgetvalue(res, 0, 0) == 't';
-	else
+
+	SCOPED_ROWS PGresult *res = PQexecParams(cli->db,
+	    "SELECT payonce.attach_part($1, $2, $3, $4, $5, $6)", 6, NULL,
+	    (const char *[]){ f->sha256, type, f->name, size, offset, part },
+	    (int [6]){ [5] = (int)len }, (int [6]){ [5] = 1 }, 0);
+	if (PQresultStatus(res) != PGRES_TUPLES_OK) {
 		db_explain(cli, res);
-	PQclear(res);
-	return rc;
+		return -1;
+	}
+	return *PQgetvalue(res, 0, 0) == 't';
 }
 
-/* part has room for PART_BYTES.  After false, the caller must not commit. */
+/* After false, the caller must not commit. */
 static bool
-store_parts(struct cli *cli, const struct attachment *f, char *part,
+store_parts(struct cli *cli, const struct attachment *f,
     struct evp_md_ctx_st **sum)
 {
-	const char	*type = NULL;
-	char		 digest[SHA256_TEXT];
-	size_t		 at = 0;
-	ssize_t		 n;
-	int		 fd = open(f->path, O_RDONLY | O_CLOEXEC), rc = 1;
+	SCOPED_TEXT char *part = mem_alloc(PART_BYTES);
+	SCOPED_FD int fd = open(f->path, O_RDONLY | O_CLOEXEC);
+	const char *type = NULL;
+	char digest[SHA256_TEXT];
+	size_t at = 0;
 
-	while (rc == 1 && fd != -1 && (n = read(fd, part, PART_BYTES)) > 0 &&
-	    (at += (size_t)n) <= f->len) {
+	for (ssize_t n; fd != -1 && (n = read(fd, part, PART_BYTES)) > 0;) {
+		const size_t len = (size_t)n;
+
+		at += len;
+		if (at > f->len)
+			break;
 		if (type == NULL)
 			type = artifact_type_of_file(f->name, (uint8_t *)part,
-			    (size_t)n);
-		sha256_add(*sum, part, (size_t)n);
-		rc = store_part(cli, f, type, at - (size_t)n, part, (size_t)n);
+			    len);
+		sha256_add(*sum, part, len);
+
+		const int rc = store_part(cli, f, type, at - len, part, len);
+		if (rc != 1)
+			return rc == 0;
 	}
-	fd_close(&fd);
-	if (rc != 1)
-		return rc == 0;
 	if (at == f->len && sha256_end(sum, digest) == 0 &&
 	    strcmp(digest, f->sha256) == 0)
 		return true;
@@ -303,47 +326,37 @@ store_parts(struct cli *cli, const struct attachment *f, char *part,
 	return false;
 }
 
+/* In one transaction, which may be the caller's; false: roll it back. */
 static bool
-execute(struct cli *cli, const char *sql)
-{
-	PGresult	*res = db_query(cli, sql, 0, NULL);
-	const bool	 is_done = res != NULL;
-
-	PQclear(res);
-	return is_done;
-}
-
-/* In one transaction, which may be the caller's. */
-static int
 store(struct cli *cli, const struct attachment *f)
 {
-	const bool		 is_own = PQtransactionStatus(cli->db) ==
-				    PQTRANS_IDLE;
-	struct evp_md_ctx_st	*sum = NULL;
-	char			*part = mem_alloc(PART_BYTES);
-	bool			 is_done = false;
+	const bool is_own = PQtransactionStatus(cli->db) == PQTRANS_IDLE;
+	SCOPED(sha256_free) struct evp_md_ctx_st *sum = NULL;
 
-	if (part == NULL || sha256_new(&sum) != 0)
+	if (sha256_new(&sum) != 0) {
 		cli_fail(cli, NULL, "out of memory");
-	else
-		is_done = (!is_own || execute(cli, "BEGIN")) &&
-		    store_parts(cli, f, part, &sum) &&
-		    (!is_own || execute(cli, "COMMIT"));
-	if (!is_done)
-		PQclear(PQexec(cli->db, "ROLLBACK"));
-	sha256_free(&sum);
-	mem_free(part);
-	return is_done ? 0 : EXIT_CODE_FAILED;
+		return false;
+	}
+	if (is_own && db_execute(cli, "BEGIN", 0, NULL) != 0)
+		return false;
+	if (!store_parts(cli, f, &sum))
+		return false;
+	return !is_own || db_execute(cli, "COMMIT", 0, NULL) == 0;
 }
 
 int
 attach_store(struct cli *cli, struct attachments *a)
 {
-	for (const struct attachment *f = a->list; f != NULL; f = f->next)
+	for (const struct attachment *f = a->list; f != NULL; f = f->next) {
 		if (db_count(cli, "SELECT FROM payonce.attachment WHERE id = "
-		    "'attachment:' || $1 || '/' || $2", 2, (const char *[]){
-		    f->sha256, f->name }) != 1 && store(cli, f) != 0)
+		    "'attachment:' || $1 || '/' || $2", 2,
+		    (const char *[]){ f->sha256, f->name }) == 1)
+			continue;
+		if (!store(cli, f)) {
+			PQclear(PQexec(cli->db, "ROLLBACK"));
 			return EXIT_CODE_FAILED;
+		}
+	}
 	return 0;
 }
 
@@ -357,45 +370,49 @@ attach_done(struct attachments *a)
 int
 attach_all(struct cli *cli, char **json, const char *source, const char *extra)
 {
-	struct attachments	 a;
-	struct buf		 clean, out;
-	int			 rc = attach_init(cli, &a, source, extra), err;
+	SCOPED(attach_done) struct attachments a = {};
+	const int rc = attach_init(cli, &a, source, extra);
+	if (rc != 0)
+		return rc;
 
-	buf_init(&clean, JOB_MAX);
-	buf_init(&out, JOB_MAX);
-	/* The database explains any other reason why this fails. */
-	err = jtext_clean(*json, strlen(*json), &clean);
-	if (rc == 0 && (err == PO_ENOMEM || (err == 0 &&
-	    attach_rewrite(&a, jtext_of(&clean), &out) != 0))) {
-		cli_fail(cli, NULL, "%s", err != 0 ? "out of memory" : a.error);
-		rc = EXIT_CODE_FAILED;
+	SCOPED_BUF struct buf clean = { .max = JOB_MAX };
+	const int err = jtext_clean(*json, strlen(*json), &clean);
+	if (err == PO_ENOMEM) {
+		cli_fail(cli, NULL, "out of memory");
+		return EXIT_CODE_FAILED;
 	}
-	if (rc == 0 && a.count > 0 && (rc = attach_store(cli, &a)) == 0) {
-		mem_free(*json);
-		*json = buf_steal(&out, NULL);
+	/* The database explains any other reason why that fails. */
+	if (err != 0)
+		return 0;
+
+	SCOPED_BUF struct buf out = { .max = JOB_MAX };
+	if (attach_rewrite(&a, jtext_of(&clean), &out) != 0) {
+		cli_fail(cli, NULL, "%s", a.error);
+		return EXIT_CODE_FAILED;
 	}
-	buf_done(&clean);
-	buf_done(&out);
-	attach_done(&a);
-	return rc;
+	if (a.count == 0)
+		return 0;
+	if (attach_store(cli, &a) != 0)
+		return EXIT_CODE_FAILED;
+	mem_free(*json);
+	*json = buf_steal(&out, NULL);
+	return 0;
 }
 
 const char *
 attach_type(struct attachments *a, const char *name)
 {
-	char		 path[PATH_MAX];
-	uint8_t		 head[512];
-	const char	*type;
-	FILE		*file;
-
+	char path[PATH_MAX];
 	if (locate(a, name, path) != 0)
 		return NULL;
-	if ((file = fopen(path, "re")) == NULL) {
+
+	SCOPED_FILE FILE *file = fopen(path, "re");
+	if (file == NULL) {
 		(void)refuse(a, name, strerror(errno));
 		return NULL;
 	}
-	type = artifact_type_of_file(name, head, fread(head, 1, sizeof(head),
-	    file));
-	(void)fclose(file);
-	return type;
+
+	uint8_t head[512];
+	const size_t len = fread(head, 1, sizeof(head), file);
+	return artifact_type_of_file(name, head, len);
 }

@@ -11,6 +11,7 @@
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
+#include "common/scope.h"
 
 #define ANSWER_MAX	((size_t)4 << 20)
 #define PATIENCE_S	30
@@ -18,22 +19,18 @@
 int
 control_dial(enum control_verb verb, const struct sockaddr_un *sa)
 {
-	char	*line;
-	int	 fd, rc;
+	SCOPED_TEXT char *line = mem_printf("%s\n", control_verb_name(verb));
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-	if ((line = mem_printf("%s\n", control_verb_name(verb))) == NULL)
+	if (fd == -1 || connect(fd, (const void *)sa, sizeof(*sa)) != 0) {
+		fd_close(&fd);
 		return -1;
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	rc = fd == -1 ? -1 : connect(fd, (const void *)sa, sizeof(*sa));
+	}
 	/*
 	 * A user whom payonced refuses finds the socket closed for writing,
 	 * with the reason to be read from it.
 	 */
-	if (rc == 0 && send(fd, line, strlen(line), MSG_NOSIGNAL) < 0 &&
-	    errno != EPIPE)
-		rc = -1;
-	mem_free(line);
-	if (rc != 0)
+	if (send(fd, line, strlen(line), MSG_NOSIGNAL) < 0 && errno != EPIPE)
 		fd_close(&fd);
 	return fd;
 }
@@ -56,13 +53,13 @@ control_hear(int fd, enum control_verb verb, char **ret)
 char *
 control_answer(const char *run_dir, enum control_verb verb)
 {
-	struct sockaddr_un	 sa;
-	char			*answer = NULL;
-	int			 fd = -1;
+	struct sockaddr_un sa;
+	if (control_address(run_dir, &sa) != 0)
+		return NULL;
 
-	if (control_address(run_dir, &sa) == 0 &&
-	    (fd = control_dial(verb, &sa)) != -1)
+	SCOPED_FD int fd = control_dial(verb, &sa);
+	char *answer = NULL;
+	if (fd != -1)
 		(void)control_hear(fd, verb, &answer);	/* NULL: none */
-	fd_close(&fd);
 	return answer;
 }

@@ -10,7 +10,9 @@
 static size_t
 on_data(char *data, size_t size, size_t count, void *response)
 {
-	return buf_put(response, data, size * count) == 0 ? size * count : 0;
+	if (buf_put(response, data, size * count) != 0)
+		return 0;
+	return size * count;
 }
 
 static CURLcode

@@ -11,15 +11,18 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/process/priv.h"
+#include "common/scope.h"
 #include "common/sha256.h"
 #include "frontend/lib/report/report.h"
 
@@ -47,36 +50,34 @@ own_directory(const char *replacement)
 static char *
 find_below(const char *directory, const char *name, int mode)
 {
-	char	 real[PATH_MAX], *path = mem_printf("%s/%s", directory, name);
-	char	*ret = path != NULL && access(path, mode) == 0 &&
-		    realpath(path, real) != NULL ? mem_strdup(real) : NULL;
+	SCOPED_TEXT char *path = mem_printf("%s/%s", directory, name);
+	char real[PATH_MAX];
 
-	mem_free(path);
-	return ret;
+	if (access(path, mode) != 0 || realpath(path, real) == NULL)
+		return NULL;
+	return mem_strdup(real);
 }
 
 char *
 place_search(const char *directories, const char *name, int mode)
 {
-	char	*copy = mem_strdup(directories), *next = copy;
-	char	*directory, *ret = NULL;
+	SCOPED_TEXT char *copy = mem_strdup(directories);
+	char *found = NULL;
 
-	while (ret == NULL && (directory = strsep(&next, ":")) != NULL)
-		ret = find_below(directory, name, mode);
-	mem_free(copy);
-	return ret;
+	for (char *rest = copy; found == NULL && rest != NULL;)
+		found = find_below(strsep(&rest, ":"), name, mode);
+	return found;
 }
 
 /* The first line of a file near this program, or NULL. */
 static char *
 read_line(const char *name)
 {
-	char	*path = find_below(own_directory(NULL), name, R_OK);
-	char	*text = NULL;
+	SCOPED_TEXT char *path = find_below(own_directory(NULL), name, R_OK);
+	char *text = NULL;
 
 	if (path != NULL && fd_read_file(path, PATH_MAX, &text, NULL) == 0)
 		text[strcspn(text, "\n")] = '\0';
-	mem_free(path);
 	return text;
 }
 
@@ -85,24 +86,26 @@ static char *
 find(const char *name, int mode)
 {
 	static const char *const near[] = { ".", "../sbin",
-	    "../libexec/payonce", "etc", "../etc/payonce", "../share/payonce",
-	    NULL };
-	const char	*env = getenv("PAYONCE_LIBEXEC");
-	char		*source = read_line("uninstalled.dir"), *directory;
-	char		*ret = env != NULL ? place_search(env, name, mode) :
-			    NULL;
+	    "../libexec/payonce", "etc", "../etc/payonce", "../share/payonce" };
+	const char *env = getenv("PAYONCE_LIBEXEC");
+	SCOPED_TEXT char *source = read_line("uninstalled.dir");
+	char *found = NULL;
 
-	for (size_t i = 0; ret == NULL && near[i] != NULL; i++) {
-		directory = mem_printf("%s/%s", source != NULL &&
-		    strcmp(near[i], "etc") == 0 ? source : own_directory(NULL),
-		    near[i]);
-		if (directory != NULL)
-			ret = find_below(directory, name, mode);
-		mem_free(directory);
+	if (env != NULL)
+		found = place_search(env, name, mode);
+	for (size_t i = 0; found == NULL && i < countof(near); i++) {
+		const char *base = own_directory(NULL);
+
+		if (source != NULL && strcmp(near[i], "etc") == 0)
+			base = source;
+
+		SCOPED_TEXT char *dir = mem_printf("%s/%s", base, near[i]);
+		found = find_below(dir, name, mode);
 	}
-	mem_free(source);
-	return ret != NULL ? ret : place_search(PAYONCE_LIBEXECDIR ":"
-	    PAYONCE_SYSCONFDIR ":" PAYONCE_DATADIR, name, mode);
+	if (found != NULL)
+		return found;
+	return place_search(PAYONCE_LIBEXECDIR ":" PAYONCE_SYSCONFDIR ":"
+	    PAYONCE_DATADIR, name, mode);
 }
 
 char *
@@ -124,13 +127,11 @@ place_providers(void)
 char *
 place_preload(void)
 {
-	char	*source = read_line("uninstalled.dir");
-	char	*path = source != NULL ?
-		    find_below(source, "frontend/run/preload", X_OK) :
-		    find("preload/python/..", X_OK);
+	SCOPED_TEXT char *source = read_line("uninstalled.dir");
 
-	mem_free(source);
-	return path;
+	if (source != NULL)
+		return find_below(source, "frontend/run/preload", X_OK);
+	return find("preload/python/..", X_OK);
 }
 
 /* libconfuse expands nothing between single quotes. */
@@ -138,16 +139,19 @@ int
 place_put_setting(struct buf *b, const char *key, const char *path,
     const char *suffix)
 {
-	const bool	 is_pattern = strchr(suffix, '*') != NULL;
-	int		 rc = buf_printf(b, "%-12s = %s'", key,
-			    is_pattern ? "{" : "");
+	const bool is_pattern = strchr(suffix, '*') != NULL;
 
-	for (; rc == 0 && *path != '\0'; path++)
-		rc = buf_printf(b, is_pattern && strchr("*?[", *path) != NULL ?
-		    "[%c]" : strchr("'\\", *path) != NULL ? "\\%c" : "%c",
-		    *path);
-	return rc != 0 ? rc : buf_printf(b, "%s'%s\n", suffix,
-	    is_pattern ? "}" : "");
+	buf_printf(b, "%-12s = %s'", key, text_if(is_pattern, "{"));
+	for (; *path != '\0'; path++) {
+		if (is_pattern && strchr("*?[", *path) != NULL)
+			buf_printf(b, "[%c]", *path);
+		else if (strchr("'\\", *path) != NULL)
+			buf_printf(b, "\\%c", *path);
+		else
+			buf_putc(b, *path);
+	}
+	buf_printf(b, "%s'%s\n", suffix, text_if(is_pattern, "}"));
+	return buf_status(b);
 }
 
 static int
@@ -163,20 +167,19 @@ missing(const struct cli *cli, const char *what)
 int
 place_find(const struct cli *cli, struct place *ret)
 {
-	char	*source = read_line("uninstalled.dir");
+	SCOPED_TEXT char *source = read_line("uninstalled.dir");
 
 	/* A build tree is on nobody's PATH. */
 	if (source != NULL)
 		(void)strlcpy(build_directory, own_directory(NULL), PATH_MAX);
-	mem_free(source);
-	source = mem_printf("%s%spayonce", build_directory,
-	    build_directory[0] != '\0' ? "/" : "");
-	ret->command = source != NULL ? words_quote(source) : NULL;
-	mem_free(source);
+
+	SCOPED_TEXT char *program = mem_printf("%s%spayonce", build_directory,
+	    text_if(build_directory[0] != '\0', "/"));
+	ret->command = words_quote(program);
 	ret->lib = mem_printf("%s/../lib", own_directory(NULL));
 	ret->console = find("payonce-console", X_OK);
 	ret->render = find("examples/render", X_OK);
-	if (ret->command == NULL || ret->lib == NULL)
+	if (ret->command == NULL)
 		return missing(cli, "this program's own directory");
 	if ((ret->payonced = find("payonced", X_OK)) == NULL)
 		return missing(cli, "payonced");
@@ -245,61 +248,68 @@ run_script(const char *script, const char *copy)
 static char *
 name_build(void)
 {
-	char	*path = find_below(own_directory(NULL), BUILD_FILES, R_OK);
-	char	*list = NULL, *text = NULL, *name = NULL, digest[SHA256_TEXT];
+	SCOPED_TEXT char *path = find_below(own_directory(NULL), BUILD_FILES,
+	    R_OK);
+	SCOPED_TEXT char *list = NULL;
+	if (path == NULL || fd_read_file(path, 1 << 20, &list, NULL) != 0)
+		return NULL;
 
-	if (path != NULL && fd_read_file(path, 1 << 20, &list, NULL) == 0 &&
-	    (text = mem_printf("%s\n%s", path, list)) != NULL &&
-	    sha256_text(text, strlen(text), digest) == 0)
-		name = mem_printf("build-%.16s", digest);
-	mem_free(path);
-	mem_free(list);
-	mem_free(text);
-	return name;
+	SCOPED_TEXT char *text = mem_printf("%s\n%s", path, list);
+	char digest[SHA256_TEXT];
+	if (sha256_text(text, strlen(text), digest) != 0)
+		return NULL;
+	return mem_printf("build-%.16s", digest);
 }
 
 /* For priv_call().  A clone and its build may have had different umasks. */
 static int
 reach_files(void *providers)
 {
-	char	*program = find_below(own_directory(NULL), "payonce", X_OK);
-	const bool can = program != NULL &&
-		    (providers == NULL || access(providers, R_OK) == 0);
+	SCOPED_TEXT char *program = find_below(own_directory(NULL), "payonce",
+	    X_OK);
 
-	mem_free(program);
-	return can ? 0 : EACCES;
+	if (program == NULL ||
+	    (providers != NULL && access(providers, R_OK) != 0))
+		return EACCES;
+	return 0;
+}
+
+static int
+make_copy(const struct cli *cli, const char *user, const char *script,
+    const char *copy)
+{
+	if (run_script(script, copy))
+		return 0;
+	cli_fail(cli, "move it to /opt, or run it as an ordinary user",
+	    "the user %s cannot reach %s, and it cannot be copied to " COPIES,
+	    user, own_directory(NULL));
+	return EXIT_CODE_FAILED;
 }
 
 /* Only root may enter its home, where a clone or pip's installation may be. */
 int
 place_share(const struct cli *cli, const char *user)
 {
-	char	*providers = find("providers.d/fal.conf", R_OK);
-	char	*bundle = NULL, *build = NULL, path[PATH_MAX];
-	int	 rc = 0;
+	SCOPED_TEXT char *providers = find("providers.d/fal.conf", R_OK);
+	if (priv_call(user, reach_files, providers) == 0)
+		return 0;
 
-	if (priv_call(user, reach_files, providers) != 0 &&
-	    ((bundle = read_line("../share/payonce/bundle-id")) != NULL ||
-	    (build = name_build()) != NULL)) {
-		(void)snprintf(path, sizeof(path), COPIES "/%s",
-		    build != NULL ? build : bundle);
-		if (!run_script(build != NULL ? copy_build : copy_bundle,
-		    path)) {
-			cli_fail(cli, "move it to /opt, or run it as an "
-			    "ordinary user", "the user %s cannot reach %s, and "
-			    "it cannot be copied to " COPIES, user,
-			    own_directory(NULL));
-			rc = EXIT_CODE_FAILED;
-		}
-		if (build != NULL)
-			(void)strlcpy(build_directory, own_directory(NULL),
-			    PATH_MAX);
-		else
-			(void)strlcat(path, "/bin", sizeof(path));
-		(void)own_directory(path);
-	}
-	mem_free(providers);
-	mem_free(bundle);
-	mem_free(build);
+	SCOPED_TEXT char *name = read_line("../share/payonce/bundle-id");
+	const bool is_bundle = name != NULL;
+	if (!is_bundle)
+		name = name_build();
+	if (name == NULL)
+		return 0;
+
+	char path[PATH_MAX];
+	(void)snprintf(path, sizeof(path), COPIES "/%s", name);
+
+	const int rc = make_copy(cli, user,
+	    is_bundle ? copy_bundle : copy_build, path);
+	if (is_bundle)
+		(void)strlcat(path, "/bin", sizeof(path));
+	else
+		(void)strlcpy(build_directory, own_directory(NULL), PATH_MAX);
+	(void)own_directory(path);
 	return rc;
 }

@@ -9,8 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 
 #define BLANKS	" \t\n"
@@ -97,39 +99,26 @@ int
 statement_find(const char *text, const char *key, const char *title,
     struct statement *ret)
 {
-	char	*plain = conf_without_comments(text);
-	int	 rc = PO_ENOENT;
+	SCOPED_TEXT char *plain = conf_without_comments(text);
 
-	if (plain == NULL)
-		return PO_ENOMEM;
-	for (size_t at = 0; rc != 0 && statement_read(plain, at, ret);
-	    at = ret->end)
+	for (size_t at = 0; statement_read(plain, at, ret); at = ret->end)
 		if (ret->body != 0 && strcmp(ret->key, key) == 0 &&
 		    strcmp(ret->title, title) == 0)
-			rc = 0;
-	mem_free(plain);
-	return rc;
+			return 0;
+	return PO_ENOENT;
 }
 
 int
 statement_add_keys(struct buf *text, const char *key, const char *title,
     const char *keys)
 {
-	struct statement	 section;
-	char			*rest;
-	int			 rc;
+	struct statement section;
 
-	rc = statement_find(buf_text(text), key, title, &section);
-	if (rc == PO_ENOENT)
+	if (statement_find(buf_text(text), key, title, &section) != 0)
 		return buf_printf(text, "%s %s%s{ %s }\n", key, title,
-		    title[0] != '\0' ? " " : "", keys);
-	if (rc != 0)
-		return rc;
-	rest = mem_strdup(buf_text(text) + section.body);
-	if (rest == NULL)
-		return PO_ENOMEM;
+		    text_if(title[0] != '\0', " "), keys);
+
+	SCOPED_TEXT char *rest = mem_strdup(buf_text(text) + section.body);
 	buf_truncate(text, section.body);
-	rc = buf_printf(text, " %s %s", keys, rest);
-	mem_free(rest);
-	return rc;
+	return buf_printf(text, " %s %s", keys, rest);
 }

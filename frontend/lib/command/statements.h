@@ -23,7 +23,7 @@ bool	statement_read(const char *text, size_t at, struct statement *ret);
 
 /* These take any text.  The title may be "". */
 
-/* Finds a top-level section.  0, PO_ENOENT or PO_ENOMEM. */
+/* Finds a top-level section.  0 or PO_ENOENT. */
 int	statement_find(const char *text, const char *key, const char *title,
 	    struct statement *ret);
 /*

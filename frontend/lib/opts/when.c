@@ -6,11 +6,14 @@
  */
 #include <ctype.h>
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
+#include "common/choice.h"
 #include "common/decode.h"
 #include "common/err.h"
 #include "common/num.h"
@@ -18,7 +21,6 @@
 #include "frontend/lib/opts/when.h"
 
 #define DIGITS		"0123456789"
-#define COUNT(a)	(sizeof(a) / sizeof((a)[0]))
 
 enum { TEXT_MAX = 128, HOUR = 3600, ZONE_HOURS_MAX = 15 };
 
@@ -53,21 +55,22 @@ match_date(const char *s, const char *format, struct tm *ret)
 static const char *
 parse_either_order(const char *s, int flags, struct parts *p)
 {
-	static const char *const	 formats[][2] = {
+	static const char *const formats[][2] = {
 		{ "%d/%m/%Y", "%m/%d/%Y" }, { "%d/%m/%y", "%m/%d/%y" },
 		{ "%d-%m-%Y", "%m-%d-%Y" }
 	};
 
-	for (size_t i = 0; i < COUNT(formats); i++) {
-		const char	*day = flags & WHEN_MONTH_FIRST ? NULL :
-		    match_date(s, formats[i][0], &p->date);
-		const char	*month = flags & WHEN_DAY_FIRST ? NULL :
-		    match_date(s, formats[i][1], &p->date);
+	for (size_t i = 0; i < countof(formats); i++) {
+		const char *day = NULL, *month = NULL;
 
+		if (!(flags & WHEN_MONTH_FIRST))
+			day = match_date(s, formats[i][0], &p->date);
+		if (!(flags & WHEN_DAY_FIRST))
+			month = match_date(s, formats[i][1], &p->date);
 		p->is_ambiguous = day != NULL && month != NULL &&
 		    p->date.tm_mday != p->date.tm_mon + 1;
 		if (day != NULL || month != NULL)
-			return day != NULL ? day : month;
+			return text_or(day, month);
 	}
 	return NULL;
 }
@@ -76,7 +79,7 @@ parse_either_order(const char *s, int flags, struct parts *p)
 static const char *
 parse_date(const char *s, int flags, struct parts *p)
 {
-	static const char *const	 formats[] = { "%Y-%m-%d", "%Y/%m/%d",
+	static const char *const formats[] = { "%Y-%m-%d", "%Y/%m/%d",
 	    "%Y.%m.%d", "%d.%m.%Y", "%d.%m.%y", "%d %b %Y", "%d-%b-%Y",
 	    "%d-%b-%y", "%b %d, %Y", "%b %d %Y", "%a, %d %b %Y",
 	    "%a, %b %d, %Y", "%Y-%m", "%b %Y" };
@@ -84,35 +87,36 @@ parse_date(const char *s, int flags, struct parts *p)
 		{ "today", 0 }, { "yesterday", -1 }, { "tomorrow", 1 },
 		{ "this month", 0 }, { "last month", -1 }
 	};
-	const char	*end;
+	const char *end;
 
-	for (size_t i = 0; i < COUNT(words); i++) {
+	for (size_t i = 0; i < countof(words); i++) {
 		if (strncasecmp(s, words[i].word, strlen(words[i].word)) != 0)
 			continue;
 		p->shift = words[i].shift;
 		p->is_month = strstr(words[i].word, "month") != NULL;
 		return s + strlen(words[i].word);
 	}
-	end = strspn(s, DIGITS) == 8 ? match_date(s, "%Y%m%d", &p->date) :
-	    parse_either_order(s, flags, p);
-	for (size_t i = 0; end == NULL && i < COUNT(formats); i++)
+	if (strspn(s, DIGITS) == 8)
+		end = match_date(s, "%Y%m%d", &p->date);
+	else
+		end = parse_either_order(s, flags, p);
+	for (size_t i = 0; end == NULL && i < countof(formats); i++)
 		if ((end = match_date(s, formats[i], &p->date)) != NULL)
 			p->is_month = strstr(formats[i], "%d") == NULL;
 	p->has_date = end != NULL;
 	p->is_clock_only = end == NULL;
-	return end != NULL ? end : s;
+	return text_or(end, s);
 }
 
 static const char *
 parse_clock(const char *s, struct parts *p)
 {
-	static const char *const	 formats[] = { "%I:%M:%S %p",
-	    "%I:%M %p", "%I %p", "%H:%M:%S", "%H:%M" };
+	static const char *const formats[] = { "%I:%M:%S %p", "%I:%M %p",
+	    "%I %p", "%H:%M:%S", "%H:%M" };
 
-	for (size_t i = 0; i < COUNT(formats); i++) {
-		struct tm	 tm = { .tm_hour = 0 };
-		const char	*end = strptime(s, formats[i], &tm);
-		size_t		 len;
+	for (size_t i = 0; i < countof(formats); i++) {
+		struct tm tm = {};
+		const char *end = strptime(s, formats[i], &tm);
 
 		/* "09:00 America/Lima" does not end in "AM". */
 		if (end == NULL || (*end != 'Z' &&
@@ -120,8 +124,11 @@ parse_clock(const char *s, struct parts *p)
 			continue;
 		p->clock = tm;
 		p->has_clock = true;
-		len = *end == '.' ? 1 + strspn(end + 1, DIGITS) : 0;
-		memcpy(p->fraction, end, len < 7 ? len : 7);
+		if (*end != '.')
+			return end;
+
+		const size_t len = 1 + strspn(end + 1, DIGITS);
+		memcpy(p->fraction, end, MIN(len, sizeof(p->fraction) - 1));
 		return end + len;
 	}
 	return s;
@@ -130,13 +137,17 @@ parse_clock(const char *s, struct parts *p)
 static bool
 parse_offset(const char *s, long *ret)
 {
-	struct tm	 tm = { .tm_hour = 0 };
-	const char	*end;
-
 	if (*s != '+' && *s != '-')
 		return *s == '\0';
-	end = strptime(s + 1, strchr(s, ':') != NULL ? "%H:%M" :
-	    strspn(s + 1, DIGITS) == 4 ? "%H%M" : "%H", &tm);
+
+	const char *format = "%H";
+	if (strchr(s, ':') != NULL)
+		format = "%H:%M";
+	else if (strspn(s + 1, DIGITS) == 4)
+		format = "%H%M";
+
+	struct tm tm = {};
+	const char *end = strptime(s + 1, format, &tm);
 	*ret = (*s == '-' ? -60L : 60L) * (tm.tm_hour * 60 + tm.tm_min);
 	return end != NULL && (*end == '\0' || strcmp(end, " UTC") == 0) &&
 	    tm.tm_hour <= ZONE_HOURS_MAX;
@@ -156,7 +167,7 @@ parse_zone(const char *s, struct parts *p)
 	if (*s == '\0')
 		return true;
 	p->is_local = false;
-	for (size_t i = 0; i < COUNT(names); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		if (strcasecmp(s, names[i].name) == 0) {
 			p->offset_s = names[i].hours * HOUR;
 			return true;
@@ -175,39 +186,53 @@ parse_zone(const char *s, struct parts *p)
 static time_t
 time_at(const struct parts *p, int shift)
 {
-	struct tm	 tm = p->clock;
+	struct tm tm = p->clock;
 
 	tm.tm_year = p->date.tm_year;
-	tm.tm_mon = p->date.tm_mon + (p->is_month ? shift : 0);
-	tm.tm_mday = p->is_month ? 1 : p->date.tm_mday + shift;
+	if (p->is_month) {
+		tm.tm_mon = p->date.tm_mon + shift;
+		tm.tm_mday = 1;
+	} else {
+		tm.tm_mon = p->date.tm_mon;
+		tm.tm_mday = p->date.tm_mday + shift;
+	}
 	tm.tm_isdst = -1;
-	return p->is_local ? mktime(&tm) : timegm(&tm) - p->offset_s;
+	if (p->is_local)
+		return mktime(&tm);
+	return timegm(&tm) - p->offset_s;
 }
 
 static void
 resolve(struct parts *p, int flags, time_t now, struct when *ret)
 {
-	const char	*tz = getenv("TZ");
-	char		 saved[2 * TEXT_MAX];
-	time_t		 shifted = now + p->offset_s;
+	const char *tz = getenv("TZ");
+	const time_t shifted = now + p->offset_s;
+	char saved[2 * TEXT_MAX];
 
-	(void)strlcpy(saved, tz != NULL ? tz : "", sizeof(saved));
+	(void)strlcpy(saved, text_or_empty(tz), sizeof(saved));
 	if (p->zone != NULL)
 		(void)setenv("TZ", p->zone, 1);
 	if (p->is_local)
 		tzset();
-	if (!p->has_date)
-		(void)(p->is_local ? localtime_r(&now, &p->date) :
-		    gmtime_r(&shifted, &p->date));
-	if (p->is_clock_only)
-		p->shift = flags & WHEN_FUTURE ? time_at(p, 0) < now :
-		    -(time_at(p, 0) > now);
-	ret->start = time_at(p, p->shift);
-	ret->end = p->has_clock ? ret->start : time_at(p, p->shift + 1);
-	if (p->zone != NULL) {
-		(void)(tz != NULL ? setenv("TZ", saved, 1) : unsetenv("TZ"));
-		tzset();
-	}
+	if (!p->has_date && p->is_local)
+		(void)localtime_r(&now, &p->date);
+	else if (!p->has_date)
+		(void)gmtime_r(&shifted, &p->date);
+	/* A time without a date is the next such time, or else the last. */
+	if (p->is_clock_only && (flags & WHEN_FUTURE))
+		p->shift = time_at(p, 0) < now;
+	else if (p->is_clock_only)
+		p->shift = -(time_at(p, 0) > now);
+	ret->start = ret->end = time_at(p, p->shift);
+	if (!p->has_clock)
+		ret->end = time_at(p, p->shift + 1);
+	if (p->zone == NULL)
+		return;
+	if (tz != NULL)
+		(void)setenv("TZ", saved, 1);
+	else
+		(void)unsetenv("TZ");
+	tzset();
 }
 
 static int
@@ -239,11 +264,11 @@ parse_calendar(const char *s, int flags, struct parts *p, struct when *ret)
 static bool
 parse_instant(const char *s, int flags, time_t now, time_t *ret)
 {
-	char	 span[TEXT_MAX];
-	size_t	 len = strlcpy(span, s, sizeof(span));
-	bool	 has_in = strncmp(s, "in ", 3) == 0;
-	bool	 has_ago = len > 4 && strcmp(s + len - 4, " ago") == 0;
-	int64_t	 n = 0;
+	char span[TEXT_MAX];
+	const size_t len = strlcpy(span, s, sizeof(span));
+	const bool has_in = strncmp(s, "in ", 3) == 0;
+	const bool has_ago = len > 4 && strcmp(s + len - 4, " ago") == 0;
+	int64_t n = 0;
 
 	if ((len == 10 || len == 13) && num_parse_i64(s, 0, INT64_MAX,
 	    &n) == 0) {
@@ -255,8 +280,10 @@ parse_instant(const char *s, int flags, time_t now, time_t *ret)
 	if (strcasecmp(s, "now") != 0 &&
 	    units_duration_ms(has_in ? span + 3 : span, &n) != 0)
 		return false;
-	*ret = now + (has_in || (!has_ago && (flags & WHEN_FUTURE)) ? n : -n) /
-	    1000;
+	if (has_in || (!has_ago && (flags & WHEN_FUTURE)))
+		*ret = now + n / 1000;
+	else
+		*ret = now - n / 1000;
 	return true;
 }
 

@@ -11,11 +11,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/decode.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/lib/command/statedir.h"
 #include "provider/price/pricelist.h"
@@ -24,60 +26,69 @@
 #define COPY_MARK	"\n# The rest is a copy of the user's list, and is " \
 			"replaced at each start.\n"
 
-/* Returns the text with LF after each line, and frees the argument. */
+/* A copy with LF after each line. */
 static char *
-normalize_lines(char *text)
+normalize_lines(const char *text)
 {
-	char	*to = text, *lines;
+	char *lines = mem_alloc(strlen(text) + 2), *to = lines;
 
 	for (const char *from = text; *from != '\0'; from++)
 		if (*from != '\r')
 			*to++ = *from;
 		else if (from[1] != '\n')
 			*to++ = '\n';
+	if (to > lines && to[-1] != '\n')
+		*to++ = '\n';
 	*to = '\0';
-	lines = mem_printf("%s%s", text, to > text && to[-1] != '\n' ? "\n" :
-	    "");
-	mem_free(text);
 	return lines;
+}
+
+static char *
+load_list(const char *path, char error[DECODE_ERROR_MAX])
+{
+	SCOPED_TEXT char *text = NULL;
+	size_t len = 0;
+
+	const int rc = fd_read_file(path, CONF_PRICES_MAX, &text, &len);
+	if (rc != 0) {
+		(void)strlcpy(error, po_strerrno(rc), DECODE_ERROR_MAX);
+		/* With --state, the home directory may be closed or absent. */
+		if (access(path, F_OK) != 0)
+			return mem_strdup("");
+		return NULL;
+	}
+	if (decode_text(&text, &len, error) != 0)
+		return NULL;
+
+	SCOPED_TEXT char *lines = normalize_lines(text);
+	const int line = pricelist_check(slice_of(lines));
+	if (line == 0)
+		return scope_take(&lines);
+	(void)snprintf(error, DECODE_ERROR_MAX, "line %d is malformed", line);
+	return NULL;
 }
 
 static char *
 read_list(const struct cli *cli, const char *path)
 {
-	char		 error[DECODE_ERROR_MAX] = "out of memory";
-	char		*text = NULL;
-	size_t		 len = 0;
-	int		 line;
-	const int	 rc = fd_read_file(path, CONF_PRICES_MAX, &text, &len);
+	char error[DECODE_ERROR_MAX] = "out of memory";
+	char *text = load_list(path, error);
 
-	if (rc != 0) {
-		(void)strlcpy(error, po_strerrno(rc), sizeof(error));
-		/* With --state, the home directory may be closed or absent. */
-		if (access(path, F_OK) != 0)
-			return mem_strdup("");
-	} else if (decode_text(&text, &len, error) == 0 &&
-	    (text = normalize_lines(text)) != NULL) {
-		if ((line = pricelist_check(slice_of(text))) == 0)
-			return text;
-		(void)snprintf(error, sizeof(error), "line %d is malformed",
-		    line);
-	}
-	if (cli != NULL)
+	if (text == NULL && cli != NULL)
 		cli_fail(cli, "correct that file (PRICE LIST in "
 		    "provider.conf(5)), or remove it to use the shipped prices",
 		    "the price list %s cannot be used: %s", path, error);
-	mem_free(text);
-	return NULL;
+	return text;
 }
 
 char *
 pricefile_read_user(const struct cli *cli)
 {
-	char	 path[PATH_MAX];
+	char path[PATH_MAX];
 
-	return statedir_path(CONF_PRICES, path) ? read_list(cli, path) :
-	    mem_strdup("");
+	if (!statedir_path(CONF_PRICES, path))
+		return mem_strdup("");
+	return read_list(cli, path);
 }
 
 static int
@@ -120,15 +131,15 @@ static int
 write_list(const struct cli *cli, const char *dir, const char *path,
     const char *text)
 {
-	mode_t	 mask;
-	int	 rc;
-
 	if (strlen(text) >= CONF_PRICES_MAX)
 		return fail_write(cli, path, "it would exceed 768 KiB");
-	mask = umask(022);
-	rc = fd_replace_file(dir, basename(path), text);
+
+	const mode_t mask = umask(022);
+	const int rc = fd_replace_file(dir, basename(path), text);
 	(void)umask(mask);
-	return rc == 0 ? 0 : fail_write(cli, path, po_strerrno(rc));
+	if (rc != 0)
+		return fail_write(cli, path, po_strerrno(rc));
+	return 0;
 }
 
 int
@@ -161,29 +172,25 @@ read_state(const char *state, char ret_path[PATH_MAX])
 char *
 pricefile_for_state(const char *state, const char *text)
 {
-	char		 path[PATH_MAX], *old = read_state(state, path), *list;
-	const char	*own = old != NULL ? old : "";
-	const char	*mark = strstr(own, COPY_MARK);
+	char path[PATH_MAX];
+	SCOPED_TEXT char *old = read_state(state, path);
 
-	list = mem_printf("%.*s%s%s", mark != NULL ? (int)(mark - own) :
-	    (int)strlen(own), own, text[0] != '\0' ? COPY_MARK : "", text);
-	mem_free(old);
-	return list;
+	if (old != NULL && strstr(old, COPY_MARK) != NULL)
+		*strstr(old, COPY_MARK) = '\0';
+	return mem_printf("%s%s%s", text_or_empty(old),
+	    text_if(text[0] != '\0', COPY_MARK), text);
 }
 
 int
 pricefile_copy(const struct cli *cli, const char *state, const char *text,
     bool *ret_is_changed)
 {
-	char	 path[PATH_MAX], *old = read_state(state, path);
-	char	*list = pricefile_for_state(state, text);
-	int	 rc = list != NULL ? 0 : fail_write(cli, path, "out of memory");
+	char path[PATH_MAX];
+	SCOPED_TEXT char *old = read_state(state, path);
+	SCOPED_TEXT char *list = pricefile_for_state(state, text);
 
-	*ret_is_changed = list != NULL &&
-	    strcmp(old != NULL ? old : "", list) != 0;
-	if (*ret_is_changed)
-		rc = write_list(cli, state, path, list);
-	mem_free(list);
-	mem_free(old);
-	return rc;
+	*ret_is_changed = strcmp(text_or_empty(old), list) != 0;
+	if (!*ret_is_changed)
+		return 0;
+	return write_list(cli, state, path, list);
 }

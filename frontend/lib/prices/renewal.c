@@ -5,7 +5,8 @@
 
 #include <time.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
+#include "common/scope.h"
 #include "conf/conf.h"
 #include "provider/parts.h"
 #include "provider/price/user_rates.h"
@@ -13,10 +14,11 @@
 static const struct provider *
 find_provider(const struct renewal *r)
 {
-	const struct conf_provider *cp = r->conf == NULL || r->model == NULL ||
-	    r->provider == NULL ? NULL : conf_find_provider(r->conf,
-	    r->provider);
+	if (r->conf == NULL || r->model == NULL || r->provider == NULL)
+		return NULL;
 
+	const struct conf_provider *cp = conf_find_provider(r->conf,
+	    r->provider);
 	return cp != NULL ? cp->provider : NULL;
 }
 
@@ -37,19 +39,17 @@ has_fixed_price(const struct provider *p, const char *model)
 static void
 print_model(const struct renewal *r)
 {
-	char	*clean = term_clean(r->model);
-	char	*quoted = clean != NULL ? words_quote(clean) : NULL;
+	SCOPED_TEXT char *clean = term_clean(r->model);
+	SCOPED_TEXT char *quoted = words_quote(clean);
 
-	(void)fputs(quoted != NULL ? quoted : "MODEL", r->out);
-	mem_free(quoted);
-	mem_free(clean);
+	(void)fputs(text_or(quoted, "MODEL"), r->out);
 }
 
 static void
 print_verb(const struct renewal *r, const char *before)
 {
-	(void)fprintf(r->out, "%s%s prices ", before, r->command != NULL ?
-	    r->command : "payonce");
+	(void)fprintf(r->out, "%s%s prices ", before,
+	    text_or(r->command, "payonce"));
 }
 
 static void
@@ -68,8 +68,7 @@ static void
 print_set(const struct renewal *r, const char *before)
 {
 	print_verb(r, before);
-	(void)fprintf(r->out, "set %s ", r->provider != NULL ? r->provider :
-	    "PROVIDER");
+	(void)fprintf(r->out, "set %s ", text_or(r->provider, "PROVIDER"));
 	print_model(r);
 	(void)fputs(" --input USD --output USD", r->out);
 }

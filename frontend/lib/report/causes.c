@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "conf/conf.h"
 #include "frontend/lib/report/causes.h"
@@ -188,10 +189,11 @@ cause_is_lagging(const char *name)
 static const struct provider *
 provider_of(const struct conf *conf, const PGresult *res, int row)
 {
-	const char			*name = db_text(res, row, "provider");
-	const struct conf_provider	*p = conf != NULL && name != NULL ?
-	    conf_find_provider(conf, name) : NULL;
+	const char *name = db_text(res, row, "provider");
+	if (conf == NULL || name == NULL)
+		return NULL;
 
+	const struct conf_provider *p = conf_find_provider(conf, name);
 	return p != NULL ? p->provider : NULL;
 }
 
@@ -206,12 +208,16 @@ is_listed(const struct provider *p, const PGresult *res, int row)
 static unsigned int
 unfit_without_id(const struct provider *p, const PGresult *res, int row)
 {
-	const struct task_context	 found = { .request_id = "ID" };
-	const bool	 takes_ids = p == NULL || provider_can_poll(p, &found);
+	const struct task_context found = { .request_id = "ID" };
+	unsigned int unfit = STEP(POLL) | WITH_RESULT;
 
-	return STEP(POLL) | WITH_RESULT |
-	    (takes_ids ? STEP(SUPPLY) : STEP(ENTER_ID) | STEP(SEARCH)) |
-	    (is_listed(p, res, row) ? 0 : STEP(SEARCH) | STEP(CANDIDATES));
+	if (p == NULL || provider_can_poll(p, &found))
+		unfit |= STEP(SUPPLY);
+	else
+		unfit |= STEP(ENTER_ID) | STEP(SEARCH);
+	if (!is_listed(p, res, row))
+		unfit |= STEP(SEARCH) | STEP(CANDIDATES);
+	return unfit;
 }
 
 unsigned int
@@ -261,19 +267,20 @@ cause_is_withheld(unsigned int steps)
 char *
 cause_error(const char *name, const char *task, bool is_run)
 {
-	const struct cause	*c = cause_find(name);
-	const char		*next = "The next step: payonce show ";
+	const struct cause *c = cause_find(name);
+	const char *next = "The next step: payonce show ";
 
 	/* A run's user may have no configuration for `payonce show`. */
 	if (is_run && (c->steps & STEP(REPEAT)) != 0)
 		next = "Repeating `payonce run` asks the provider again, which "
 		    "costs nothing.";
+	else if (is_run && (c->steps & STEP(BUY)) != 0)
+		next = "The option --retry-parked of `payonce run` buys it "
+		    "again.";
 	else if (is_run)
-		next = (c->steps & STEP(BUY)) != 0 ? "The option "
-		    "--retry-parked of `payonce run` buys it again." :
-		    "The closing lines of `payonce run` have the next step.";
+		next = "The closing lines of `payonce run` have the next step.";
 	return mem_printf("This may have been paid, and its result is not "
 	    "known. It was not sent again, and payonce task %s is parked. "
-	    "%s%s%s%s", task, c->explanation != NULL ? c->explanation : "",
-	    c->explanation != NULL ? " " : "", next, is_run ? "" : task);
+	    "%s%s%s%s", task, text_or_empty(c->explanation),
+	    text_if(c->explanation != NULL, " "), next, text_if(!is_run, task));
 }

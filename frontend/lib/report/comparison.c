@@ -5,6 +5,8 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/scope.h"
 #include "frontend/lib/report/comparison.h"
 
 struct amounts {
@@ -15,10 +17,13 @@ char *
 comparison_percent(const char *difference, char ret[PERCENT_MAX])
 {
 	ret[0] = '\0';
-	if (difference != NULL)
-		(void)snprintf(ret, PERCENT_MAX, "%s%s %%", difference[0] ==
-		    '-' || strcmp(difference, "0.0") == 0 ? "" : "+",
-		    difference);
+	if (difference == NULL)
+		return ret;
+
+	const bool is_more = difference[0] != '-' &&
+	    strcmp(difference, "0.0") != 0;
+	(void)snprintf(ret, PERCENT_MAX, "%s%s %%", text_if(is_more, "+"),
+	    difference);
 	return ret;
 }
 
@@ -39,41 +44,40 @@ read_amounts(const PGresult *res, int row)
 char *
 comparison_of_task(struct cli *cli, const char *task, char ret[COMPARISON_MAX])
 {
-	PGresult	*res = db_query(cli, "SELECT * FROM payonce."
-			    "compared_task WHERE task_id = $1", 1, &task);
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT * FROM "
+	    "payonce.compared_task WHERE task_id = $1", 1, &task);
 
 	ret[0] = '\0';
 	if (PQntuples(res) > 0) {
-		const struct amounts	 a = read_amounts(res, 0);
+		const struct amounts a = read_amounts(res, 0);
 
 		(void)snprintf(ret, COMPARISON_MAX, "%s billed (estimate was "
 		    "%s, %s)", a.billed, a.estimated, a.percent);
 	}
-	PQclear(res);
 	return ret;
 }
 
 char *
 comparison_of_job(struct cli *cli, const char *job, char ret[COMPARISON_MAX])
 {
-	PGresult	*res = db_query(cli, "SELECT currency, count(*), "
-			    "sum(estimated) AS estimated, sum(billed) AS "
-			    "billed, payonce.difference(sum(estimated), "
-			    "sum(billed)) FROM payonce.compared_task WHERE "
-			    "job_id = $1 GROUP BY 1 ORDER BY 1", 1, &job);
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT currency, count(*), "
+	    "sum(estimated) AS estimated, sum(billed) AS billed, "
+	    "payonce.difference(sum(estimated), sum(billed)) FROM "
+	    "payonce.compared_task WHERE job_id = $1 GROUP BY 1 ORDER BY 1", 1,
+	    &job);
 
 	ret[0] = '\0';
 	for (int i = 0; i < PQntuples(res); i++) {
-		const struct amounts	 a = read_amounts(res, i);
-		const long long		 count = db_i64(res, i, "count", 0);
-		const size_t		 len = strlen(ret);
+		const struct amounts a = read_amounts(res, i);
+		const long long count = db_i64(res, i, "count", 0);
+		const size_t len = strlen(ret);
 
 		(void)snprintf(ret + len, COMPARISON_MAX - len, "%s%lld %s "
-		    "estimated at %s and billed at %s (%s)", i > 0 ? "; " : "",
-		    count, count == 1 ? "request was" : "requests were",
-		    a.estimated, a.billed, a.percent);
+		    "estimated at %s and billed at %s (%s)",
+		    text_if(i > 0, "; "), count,
+		    plural(count, "request was", "requests were"), a.estimated,
+		    a.billed, a.percent);
 	}
-	PQclear(res);
 	return ret;
 }
 

@@ -5,21 +5,22 @@
 
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "sql/queries.h"
 
 static void
 add_total(const PGresult *res, int row, struct entered_total *e)
 {
-	const size_t	 len = strlen(e->total);
-	char		 money[64];
+	const size_t len = strlen(e->total);
+	char money[64];
 
 	words_price(db_text(res, row, "total"), db_text(res, row, "currency"),
 	    money, sizeof(money));
 	(void)snprintf(e->total + len, sizeof(e->total) - len,
-	    "%s%s for %s task%s", len > 0 ? " and " : "", money,
-	    db_text(res, row, "tasks"),
-	    db_i64(res, row, "tasks", 0) == 1 ? "" : "s");
+	    "%s%s for %s task%s", text_if(len > 0, " and "), money,
+	    db_text(res, row, "tasks"), plural_s(db_i64(res, row, "tasks", 0)));
 }
 
 static void
@@ -38,8 +39,8 @@ int
 entered_total(struct cli *cli, const char *ids, const char *cost,
     const char *currency, struct entered_total *ret)
 {
-	const char	*params[] = { ids, cost, currency };
-	PGresult	*res = db_query(cli, sql_entered_total, 3, params);
+	SCOPED_ROWS PGresult *res = db_query(cli, sql_entered_total, 3,
+	    (const char *[]){ ids, cost, currency });
 
 	ret->total[0] = ret->warning[0] = '\0';
 	if (res == NULL)
@@ -49,6 +50,5 @@ entered_total(struct cli *cli, const char *ids, const char *cost,
 		if (db_i64(res, i, "unusual", 0) > 0)
 			warn(res, i, cost, ret);
 	}
-	PQclear(res);
 	return EXIT_CODE_OK;
 }

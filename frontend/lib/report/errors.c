@@ -4,11 +4,12 @@
 #include "frontend/lib/report/errors.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "provider/json.h"
 
 enum { TEXT_MAX = 1024, LIST_MAX = 1 << 20 };
@@ -16,16 +17,14 @@ enum { TEXT_MAX = 1024, LIST_MAX = 1 << 20 };
 int
 errors_read(struct cli *cli, const char *job, struct buf *ret)
 {
-	PGresult	*res = db_query(cli, "SELECT coalesce(json_agg(e), "
-			    "'[]') FROM payonce.errors($1) e", 1, &job);
-	const char	*list = res != NULL ? PQgetvalue(res, 0, 0) : "[]";
-	int		 rc;
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT "
+	    "coalesce(json_agg(e), '[]') FROM payonce.errors($1) e", 1, &job);
+	const char *list = res != NULL ? PQgetvalue(res, 0, 0) : "[]";
 
 	buf_init(ret, LIST_MAX);
-	rc = jtext_clean(list, strlen(list), ret) == 0 && res != NULL ? 0 :
-	    EXIT_CODE_FAILED;
-	PQclear(res);
-	return rc;
+	if (jtext_clean(list, strlen(list), ret) != 0 || res == NULL)
+		return EXIT_CODE_FAILED;
+	return 0;
 }
 
 /* The kind of a private batch ends with its name, which says nothing here. */
@@ -60,20 +59,23 @@ static size_t
 print_wrapped(const struct cli *cli, FILE *out, const char *prefix,
     const char *sentence)
 {
-	char	*text = NULL, *rest, *line;
-	size_t	 len = 0, lines = 0;
-	FILE	*draft = open_memstream(&text, &len);
+	SCOPED_LINE char *text = NULL;
+	size_t len = 0, lines = 0;
 
+	FILE *draft = open_memstream(&text, &len);
 	if (draft == NULL)
 		return 0;
 	term_wrap(cli, draft, prefix, "  ", sentence);
-	rest = fclose(draft) == 0 ? text : NULL;
+	if (fclose(draft) != 0)
+		return 0;
+
+	char *rest = text, *line;
 	while ((line = strsep(&rest, "\n")) != NULL && *line != '\0') {
 		(void)fprintf(out, "%s\n", line);
-		lines += cli->width > 0 ?
-		    1 + (term_width(line) - 1) / (size_t)cli->width : 1;
+		lines++;
+		if (cli->width > 0)
+			lines += (term_width(line) - 1) / (size_t)cli->width;
 	}
-	free(text);
 	return lines;
 }
 
@@ -81,17 +83,15 @@ size_t
 errors_print(const struct cli *cli, FILE *out, const char *prefix,
     struct jtext list)
 {
-	struct jtext_iter	 it;
-	struct jtext		 error;
-	size_t			 lines = 0;
+	struct jtext_iter it;
+	struct jtext error;
+	size_t lines = 0;
 
 	jtext_iter_init(&it, list);
 	while (jtext_iter_next(&it, NULL, &error)) {
-		char	*sentence = errors_sentence(error);
+		SCOPED_TEXT char *sentence = errors_sentence(error);
 
-		if (sentence != NULL)
-			lines += print_wrapped(cli, out, prefix, sentence);
-		mem_free(sentence);
+		lines += print_wrapped(cli, out, prefix, sentence);
 	}
 	return lines;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/mem.h"
+#include "common/scope.h"
 
 char *
 finding_headline(const PGresult *res, int row)
@@ -27,9 +28,6 @@ finding_command(const struct cli *cli, const PGresult *res, int row)
 	if (command == NULL)
 		return NULL;
 
-	char *program = advice_command(cli);
-	char *text = mem_printf("%s%s", program, command + strlen("payonce"));
-
-	mem_free(program);
-	return text;
+	SCOPED_TEXT char *program = advice_command(cli);
+	return mem_printf("%s%s", program, command + strlen("payonce"));
 }

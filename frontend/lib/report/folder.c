@@ -6,8 +6,9 @@
 #include <limits.h>
 #include <string.h>
 
-#include "common/mem.h"
+#include "common/choice.h"
 #include "common/mono.h"
+#include "common/scope.h"
 #include "frontend/lib/report/report.h"
 
 enum { GUEST_LEN = 12, FRESH_MS = 1000 };
@@ -32,37 +33,41 @@ static const char *
 find(const struct cli *cli, const char *column, const char *value,
     const char *suffix)
 {
-	static char	 label[PATH_MAX + 32];
-	const PGresult	*res = read_folders(cli);
-	const int	 n = PQfnumber(res, column);
-	char		*clean = NULL;
+	static char label[PATH_MAX + 32];
+	const PGresult *res = read_folders(cli);
+	const int n = PQfnumber(res, column);
 
-	for (int i = 0; clean == NULL && i < PQntuples(res); i++)
-		if (strcmp(PQgetvalue(res, i, n), value) == 0)
-			clean = term_clean(db_text(res, i, "label"));
-	if (clean == NULL)
-		return NULL;
-	(void)snprintf(label, sizeof(label), "%s%s", clean, suffix);
-	mem_free(clean);
-	return label;
+	for (int i = 0; i < PQntuples(res); i++) {
+		if (strcmp(PQgetvalue(res, i, n), value) != 0)
+			continue;
+
+		SCOPED_TEXT char *clean = term_clean(db_text(res, i, "label"));
+		(void)snprintf(label, sizeof(label), "%s%s", clean, suffix);
+		return label;
+	}
+	return NULL;
 }
 
 const char *
 folder_label(const struct cli *cli, const char *name)
 {
-	const char	*mark = name != NULL ? strstr(name, "--") : NULL;
-	const char	*label;
-	char		 guest[GUEST_LEN + 1];
+	if (name == NULL)
+		return NULL;
 
+	const char *mark = strstr(name, "--");
+	char guest[GUEST_LEN + 1];
 	if (mark == NULL || strlcpy(guest, mark + 2, sizeof(guest)) < GUEST_LEN)
 		return name;
-	label = find(cli, "guest", guest, mark[2 + GUEST_LEN] != '\0' ?
-	    " (vendor batch)" : "");
-	return label != NULL ? label : name;
+
+	const bool is_carrier = mark[2 + GUEST_LEN] != '\0';
+	return text_or(find(cli, "guest", guest,
+	    text_if(is_carrier, " (vendor batch)")), name);
 }
 
 const char *
 folder_of_job(const struct cli *cli, const char *job)
 {
-	return job != NULL ? find(cli, "job_id", job, "") : NULL;
+	if (job == NULL)
+		return NULL;
+	return find(cli, "job_id", job, "");
 }

@@ -8,8 +8,10 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 
 static const char	list_sql[] =
     "SELECT coalesce(folder, CASE WHEN is_known THEN 'other work in ' ELSE "
@@ -38,14 +40,13 @@ others_read(struct cli *cli)
 int
 others_describe(const PGresult *res, int row, char ret[OTHERS_TEXT_MAX])
 {
-	const int	 end = row + (int)db_i64(res, row, "currencies", 1);
-	const char	*currency;
-	int64_t		 unpriced = 0;
-	struct buf	 b;
+	const int end = row + (int)db_i64(res, row, "currencies", 1);
+	SCOPED_BUF struct buf b = { .max = OTHERS_TEXT_MAX };
+	int64_t unpriced = 0;
 
-	buf_init(&b, OTHERS_TEXT_MAX);
 	for (int i = row; i < end; i++) {
-		currency = db_text(res, i, "currency");
+		const char *currency = db_text(res, i, "currency");
+
 		words_add_money(&b, db_text(res, i, "spent"), currency,
 		    "spent");
 		words_add_money(&b, db_text(res, i, "reserved"), currency,
@@ -56,69 +57,70 @@ others_describe(const PGresult *res, int row, char ret[OTHERS_TEXT_MAX])
 	}
 	if (unpriced > 0)
 		(void)buf_printf(&b, "%s%lld sent at an unknown price",
-		    buf_left(&b) > 0 ? ", " : "", (long long)unpriced);
-	(void)strlcpy(ret, !db_bool(res, row, "is_known") ? "total unknown" :
-	    buf_left(&b) > 0 ? buf_text(&b) : "nothing spent", OTHERS_TEXT_MAX);
-	buf_done(&b);
+		    text_if(buf_left(&b) > 0, ", "), (long long)unpriced);
+	if (db_bool(res, row, "is_known"))
+		(void)strlcpy(ret, text_filled_or(buf_text(&b),
+		    "nothing spent"), OTHERS_TEXT_MAX);
+	else
+		(void)strlcpy(ret, "total unknown", OTHERS_TEXT_MAX);
 	return end;
 }
 
 void
 others_sum(struct cli *cli, char ret[OTHERS_TEXT_MAX])
 {
-	PGresult	*res = db_query(cli, sum_sql, 0, NULL);
-	char		 sums[OTHERS_TEXT_MAX], unknown[64] = "";
-	long long	 n;
+	SCOPED_ROWS PGresult *res = db_query(cli, sum_sql, 0, NULL);
 
 	ret[0] = '\0';
-	if (PQntuples(res) > 0) {
-		(void)others_describe(res, 0, sums);
-		if ((n = db_i64(res, 0, "unknown", 0)) > 0)
-			(void)snprintf(unknown, sizeof(unknown), ", apart from "
-			    "%lld unknown total%s", n, n == 1 ? "" : "s");
-		(void)snprintf(ret, OTHERS_TEXT_MAX, "All runs and batches "
-		    "together: %.400s%s", sums, unknown);
-	}
-	PQclear(res);
+	if (PQntuples(res) == 0)
+		return;
+
+	const long long n = db_i64(res, 0, "unknown", 0);
+	char sums[OTHERS_TEXT_MAX], unknown[64] = "";
+
+	(void)others_describe(res, 0, sums);
+	if (n > 0)
+		(void)snprintf(unknown, sizeof(unknown), ", apart from %lld "
+		    "unknown total%s", n, plural_s(n));
+	(void)snprintf(ret, OTHERS_TEXT_MAX, "All runs and batches together: "
+	    "%.400s%s", sums, unknown);
 }
 
 int
 others_print(struct cli *cli, FILE *out, bool has_sum)
 {
-	PGresult	*res = others_read(cli);
-	char		 text[OTHERS_TEXT_MAX], *name, *command;
-	const int	 rc = res != NULL ? 0 : EXIT_CODE_FAILED;
+	SCOPED_ROWS PGresult *res = others_read(cli);
+	char text[OTHERS_TEXT_MAX];
 
 	(void)fflush(stdout);
-	if (PQntuples(res) > 0)
-		term_wrap(cli, out, "", "", OTHERS_TITLE ". " OTHERS_NOTE);
+	if (res == NULL)
+		return EXIT_CODE_FAILED;
+	if (PQntuples(res) == 0)
+		return 0;
+	term_wrap(cli, out, "", "", OTHERS_TITLE ". " OTHERS_NOTE);
 	for (int row = 0, next; row < PQntuples(res); row = next) {
+		SCOPED_TEXT char *name = term_clean(db_text(res, row, "name"));
+		SCOPED_TEXT char *command = term_clean(db_text(res, row,
+		    "command"));
+
 		next = others_describe(res, row, text);
-		name = term_clean(db_text(res, row, "name"));
-		command = term_clean(db_text(res, row, "command"));
-		if (name != NULL && command != NULL)
-			(void)fprintf(out, "  %s: %s\n    %s\n", name, text,
-			    command);
-		mem_free(name);
-		mem_free(command);
+		(void)fprintf(out, "  %s: %s\n    %s\n", name, text, command);
 	}
-	if (has_sum && PQntuples(res) > 0) {
+	if (has_sum) {
 		others_sum(cli, text);
 		term_wrap(cli, out, "", "  ", text);
 	}
-	PQclear(res);
-	return rc;
+	return 0;
 }
 
 char *
 others_json(struct cli *cli)
 {
-	PGresult	*res = db_query(cli, "SELECT json_agg(o ORDER BY "
-			    "folder, state, job_id)::jsonb AS list FROM "
-			    "payonce.other_batch o", 0, NULL);
-	const char	*list = res != NULL ? db_text(res, 0, "list") : NULL;
-	char		*copy = list != NULL ? mem_strdup(list) : NULL;
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT json_agg(o ORDER BY "
+	    "folder, state, job_id)::jsonb AS list FROM payonce.other_batch o",
+	    0, NULL);
 
-	PQclear(res);
-	return copy;
+	if (res == NULL || db_text(res, 0, "list") == NULL)
+		return NULL;
+	return mem_strdup(db_text(res, 0, "list"));
 }

@@ -8,6 +8,7 @@
 #include "common/buf.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/statedir/locate.h"
 #include "conf/conf.h"
 
@@ -19,54 +20,53 @@ typedef int	rewriter(const char *state_dir, char **value);
 static int
 rewrite_lines(const char *state_dir, char **value)
 {
-	char		*rest = *value, *here;
-	struct buf	 out;
-	int		 rc = 0;
+	SCOPED_BUF struct buf out = { .max = VALUE_MAX };
 
-	buf_init(&out, VALUE_MAX);
-	while (rc == 0 && rest != NULL) {
-		here = locate_existing(state_dir, strsep(&rest, "\n"));
-		rc = here != NULL ? buf_puts(&out, here) : PO_ENOMEM;
-		if (rc == 0 && rest != NULL)
-			rc = buf_putc(&out, '\n');
-		mem_free(here);
+	for (char *rest = *value; rest != NULL;) {
+		SCOPED_TEXT char *here = locate_existing(state_dir,
+		    strsep(&rest, "\n"));
+
+		if (here == NULL)
+			return PO_ENOMEM;
+		buf_puts(&out, here);
+		if (rest != NULL)
+			buf_putc(&out, '\n');
 	}
+	if (buf_status(&out) != 0)
+		return PO_ENOMEM;
 	mem_free(*value);
 	*value = buf_steal(&out, NULL);
-	return *value != NULL ? rc : PO_ENOMEM;
+	return 0;
 }
 
 static int
 rewrite_result(const char *state_dir, char **value)
 {
-	struct buf	 clean;
-	int		 rc;
+	SCOPED_BUF struct buf clean = { .max = VALUE_MAX };
 
-	buf_init(&clean, VALUE_MAX);
-	rc = jtext_clean_saved(*value, strlen(*value), &clean);
-	if (rc == 0)
-		rc = locate_result(state_dir, jtext_of(&clean), value);
-	buf_done(&clean);
-	return rc;
+	const int rc = jtext_clean_saved(*value, strlen(*value), &clean);
+	if (rc != 0)
+		return rc;
+	return locate_result(state_dir, jtext_of(&clean), value);
 }
 
 static void
 rewrite_column(const struct conf *conf, PGresult *res, const char *name,
     rewriter *rewrite)
 {
-	const int	 column = PQfnumber(res, name);
-	char		*value;
+	const int column = PQfnumber(res, name);
 
 	if (conf == NULL || column == -1)
 		return;
 	for (int row = 0; row < PQntuples(res); row++) {
 		if (PQgetisnull(res, row, column) == 1)
 			continue;
-		value = mem_strdup(PQgetvalue(res, row, column));
-		if (value != NULL && rewrite(conf->state_dir, &value) == 0)
+
+		SCOPED_TEXT char *value = mem_strdup(PQgetvalue(res, row,
+		    column));
+		if (rewrite(conf->state_dir, &value) == 0)
 			(void)PQsetvalue(res, row, column, value,
 			    (int)strlen(value));
-		mem_free(value);
 	}
 }
 

@@ -7,6 +7,7 @@
 
 #include "common/buf.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/lib/report/progress.h"
 #include "frontend/lib/report/report.h"
 
@@ -85,19 +86,15 @@ add_limits(const struct cli *cli, struct buf *b, const PGresult *res,
 static char *
 explain_limits(struct cli *cli, const char *kind, const char *host)
 {
-	PGresult	*res = db_query(cli, sql_kind_limits, 2,
-			    (const char *[]){ kind, host });
-	struct buf	 b;
-	char		*text = NULL;
+	SCOPED_ROWS PGresult *res = db_query(cli, sql_kind_limits, 2,
+	    (const char *[]){ kind, host });
+	SCOPED_BUF struct buf b = { .max = LIMITS_MAX };
 
-	buf_init(&b, LIMITS_MAX);
 	if (PQntuples(res) > 0)
 		add_limits(cli, &b, res, host);
-	if (buf_left(&b) > 0)
-		text = mem_strdup(buf_text(&b));
-	buf_done(&b);
-	PQclear(res);
-	return text;
+	if (buf_left(&b) == 0)
+		return NULL;
+	return buf_steal(&b, NULL);
 }
 
 char *
@@ -109,51 +106,41 @@ pending_explain_kind(struct cli *cli, const char *kind)
 static char *
 pending_advise_unserved(struct cli *cli, const char *kind)
 {
-	PGresult	*res = db_query(cli, "SELECT "
-			    "payonce.sandbox_advice($1) AS advice", 1, &kind);
-	char		*text;
+	SCOPED_ROWS PGresult *res = db_query(cli,
+	    "SELECT payonce.sandbox_advice($1) AS advice", 1, &kind);
 
 	if (PQntuples(res) > 0 && db_text(res, 0, "advice") != NULL)
-		text = mem_strdup(db_text(res, 0, "advice"));
-	else
-		text = mem_printf("start payonced with a `kind %s` in its "
-		    "configuration", kind);
-	PQclear(res);
-	return text;
+		return mem_strdup(db_text(res, 0, "advice"));
+	return mem_printf("start payonced with a `kind %s` in its "
+	    "configuration", kind);
 }
 
 static char *
 explain_unserved(struct cli *cli, const char *kind, const char *task)
 {
-	char	*advice = pending_advise_unserved(cli, kind), *text = NULL;
+	SCOPED_TEXT char *advice = pending_advise_unserved(cli, kind);
 
-	if (advice != NULL)
-		text = mem_printf("waits: no running host serves the kind %s; "
-		    "%s, or `payonce cancel %s`", kind, advice, task);
-	mem_free(advice);
-	return text;
+	return mem_printf("waits: no running host serves the kind %s; %s, or "
+	    "`payonce cancel %s`", kind, advice, task);
 }
 
 /* For a task that nothing but a limit can hold back. */
 static char *
 explain_ready(struct cli *cli, const PGresult *res)
 {
-	const char	*host = db_text(res, 0, "files_host");
-	char		*limits = NULL, *text;
+	const char *host = db_text(res, 0, "files_host");
+	SCOPED_TEXT char *limits = NULL;
 
 	if (db_bool(res, 0, "is_for_vendor_batch"))
 		return mem_strdup("waits to be sent in a vendor batch");
 	if (db_bool(res, 0, "due"))
 		limits = explain_limits(cli, db_text(res, 0, "kind"), host);
 	if (limits != NULL)
-		text = mem_printf("waits: %s", limits);
-	else if (host[0] != '\0')
-		text = mem_printf("waits to be claimed by %s, which has its "
+		return mem_printf("waits: %s", limits);
+	if (host[0] != '\0')
+		return mem_printf("waits to be claimed by %s, which has its "
 		    "parents' files", host);
-	else
-		text = mem_strdup("waits to be claimed");
-	mem_free(limits);
-	return text;
+	return mem_strdup("waits to be claimed");
 }
 
 static char *
@@ -204,11 +191,9 @@ explain(struct cli *cli, const PGresult *res)
 char *
 pending_explain_task(struct cli *cli, const char *task)
 {
-	PGresult	*res = db_query(cli, sql_pending_task, 1, &task);
-	char		*text = NULL;
+	SCOPED_ROWS PGresult *res = db_query(cli, sql_pending_task, 1, &task);
 
-	if (PQntuples(res) > 0)
-		text = explain(cli, res);
-	PQclear(res);
-	return text;
+	if (PQntuples(res) == 0)
+		return NULL;
+	return explain(cli, res);
 }

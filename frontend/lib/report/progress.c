@@ -3,7 +3,9 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/task/bottleneck.h"
 #include "frontend/lib/report/progress.h"
 #include "sql/queries.h"
@@ -41,16 +43,14 @@ progress_bottleneck(int64_t n)
 char *
 job_money(struct cli *cli, const char *job)
 {
-	PGresult	*res = db_query(cli, sql_job_money, 1, &job);
-	const char	*currency;
-	struct buf	 b;
-	int		 i;
+	SCOPED_ROWS PGresult *res = db_query(cli, sql_job_money, 1, &job);
+	struct buf b = { .max = MONEY_MAX };
 
 	if (res == NULL)
 		return NULL;
-	buf_init(&b, MONEY_MAX);
-	for (i = 0; i < PQntuples(res); i++) {
-		currency = db_text(res, i, "currency");
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *currency = db_text(res, i, "currency");
+
 		words_add_money(&b, db_text(res, i, "spent"), currency,
 		    "spent");
 		words_add_money(&b, db_text(res, i, "estimated"), currency,
@@ -63,10 +63,9 @@ job_money(struct cli *cli, const char *job)
 		    "to come");
 		if (db_i64(res, i, "unpriced", 0) > 0)
 			(void)buf_printf(&b, "%s%s sent at an unknown price",
-			    buf_left(&b) > 0 ? ", " : "",
+			    text_if(buf_left(&b) > 0, ", "),
 			    db_text(res, i, "unpriced"));
 	}
-	PQclear(res);
 	if (buf_left(&b) == 0)
 		(void)buf_puts(&b, "nothing spent");
 	return buf_steal(&b, NULL);
@@ -82,29 +81,31 @@ add_count(struct buf *b, int64_t n, const char *word)
 static void
 add_rate(struct buf *b, const struct progress *p, const PGresult *pace)
 {
-	const int64_t	 recent = db_i64(pace, 0, "recent", 0) - 1;
-	const int64_t	 ms = db_i64(pace, 0, "recent_ms", 0);
-	double		 per_s;
-	char		 span[32];
-
+	const int64_t recent = db_i64(pace, 0, "recent", 0) - 1;
+	const int64_t ms = db_i64(pace, 0, "recent_ms", 0);
 	if (p->in_flight == 0 || recent + 1 < RATE_SAMPLES_MIN || ms < 1000)
 		return;
-	per_s = 1000.0 * (double)recent / (double)ms;
+
+	const double per_s = 1000.0 * (double)recent / (double)ms;
+	if (per_s < 1)
+		(void)buf_printf(b, ", %.2g/min", 60 * per_s);
+	else if (per_s < 10)
+		(void)buf_printf(b, ", %.1f/s", per_s);
+	else
+		(void)buf_printf(b, ", %.0f/s", per_s);
+
+	char span[32];
 	words_span(1 + p->open * ms / recent / 1000, span, sizeof(span));
-	(void)buf_printf(b, per_s < 1 ? ", %.2g/min" : per_s < 10 ? ", %.1f/s" :
-	    ", %.0f/s", per_s < 1 ? 60 * per_s : per_s);
 	(void)buf_printf(b, ", about %s left", span);
 }
 
 static void
 describe(struct progress *p, const PGresult *pace, const PGresult *wait)
 {
-	const char	*obstacle = db_text(wait, 0, "why");
-	const char	*limit = progress_bottleneck(db_i64(pace, 0,
-			    "bottleneck", 0));
-	struct buf	 b;
+	const char *limit = progress_bottleneck(db_i64(pace, 0, "bottleneck",
+	    0));
+	SCOPED_BUF struct buf b = { .max = SUMMARY_MAX };
 
-	buf_init(&b, SUMMARY_MAX);
 	add_count(&b, p->failed, "failed");
 	add_count(&b, p->unusable, "unusable");
 	add_count(&b, p->parked, "parked");
@@ -119,11 +120,10 @@ describe(struct progress *p, const PGresult *pace, const PGresult *wait)
 	else if (p->in_flight > 0 && limit != NULL)
 		(void)buf_printf(&b, ", %s", limit);
 	(void)strlcpy(p->counts, buf_text(&b), SUMMARY_MAX);
-	(void)strlcpy(p->obstacle, obstacle != NULL ? obstacle : "",
+	(void)strlcpy(p->obstacle, text_or_empty(db_text(wait, 0, "why")),
 	    SUMMARY_MAX);
 	p->is_held = db_bool(wait, 0, "is_held");
 	p->awaits_budget = db_bool(wait, 0, "awaits_budget");
-	buf_done(&b);
 }
 
 struct jtext
@@ -135,29 +135,28 @@ progress_errors(const struct progress *p)
 static int
 read_errors(struct cli *cli, const char *job, struct progress *p)
 {
-	struct buf	 list;
-	const int	 rc = errors_read(cli, job, &list);
-	PGresult	*res;
+	SCOPED_BUF struct buf list = {};
+	const int rc = errors_read(cli, job, &list);
+	const bool fits = rc == 0 && buf_left(&list) < ERRORS_MAX;
 
-	(void)strlcpy(p->errors, rc == 0 && buf_left(&list) < ERRORS_MAX ?
-	    buf_text(&list) : "[]", ERRORS_MAX);
-	buf_done(&list);
+	(void)strlcpy(p->errors, fits ? buf_text(&list) : "[]", ERRORS_MAX);
 	p->refusal = REFUSED_NOTHING;
 	if (strcmp(p->errors, "[]") == 0)
 		return rc;
-	if ((res = db_query(cli, sql_job_refusal, 1, &job)) == NULL)
+
+	SCOPED_ROWS PGresult *res = db_query(cli, sql_job_refusal, 1, &job);
+	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	if (PQntuples(res) > 0)
 		p->refusal = db_bool(res, 0, "is_batches") ? REFUSED_BATCHES :
 		    REFUSED_ACCOUNT;
-	PQclear(res);
 	return 0;
 }
 
 int
 progress_read(struct cli *cli, const char *job, struct progress *p)
 {
-	PGresult	*res = db_query(cli, sql_job_counts, 1, &job), *wait;
+	SCOPED_ROWS PGresult *res = db_query(cli, sql_job_counts, 1, &job);
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
@@ -172,12 +171,14 @@ progress_read(struct cli *cli, const char *job, struct progress *p)
 	    p->parked;
 	p->is_blocked = p->parked > 0 && p->open == db_i64(res, 0, "waiting",
 	    0) && p->open == db_count(cli, blocked_sql, 1, &job);
-	PQclear(res);
-	if ((res = db_query(cli, sql_job_pace, 1, &job)) == NULL)
+
+	SCOPED_ROWS PGresult *pace = db_query(cli, sql_job_pace, 1, &job);
+	if (pace == NULL)
 		return EXIT_CODE_FAILED;
-	if ((wait = db_query(cli, sql_job_waits, 1, &job)) != NULL)
-		describe(p, res, wait);
-	PQclear(res);
-	PQclear(wait);
-	return wait != NULL ? read_errors(cli, job, p) : EXIT_CODE_FAILED;
+
+	SCOPED_ROWS PGresult *wait = db_query(cli, sql_job_waits, 1, &job);
+	if (wait == NULL)
+		return EXIT_CODE_FAILED;
+	describe(p, pace, wait);
+	return read_errors(cli, job, p);
 }

@@ -3,9 +3,11 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/lib/report/progress.h"
 
 enum { PARAMS_MAX = 8 };
@@ -24,14 +26,16 @@ static const char	spent_sql[] =
 static bool
 add_amount(struct quote *q, const char *amount, const char *currency)
 {
-	char	 sum[sizeof(q->sums[0].amount)];
-	int	 i = 0;
+	char sum[sizeof(q->sums[0].amount)];
+	int i = 0;
 
 	while (i < QUOTE_CURRENCIES && q->sums[i].amount[0] != '\0' &&
 	    strcmp(q->sums[i].currency, currency) != 0)
 		i++;
-	if (i == QUOTE_CURRENCIES || num_decimal_add(q->sums[i].amount[0] ?
-	    q->sums[i].amount : "0", amount, sum, sizeof(sum)) != 0)
+	if (i == QUOTE_CURRENCIES)
+		return false;
+	if (num_decimal_add(text_filled_or(q->sums[i].amount, "0"), amount, sum,
+	    sizeof(sum)) != 0)
 		return false;
 	memcpy(q->sums[i].amount, sum, sizeof(sum));
 	(void)strlcpy(q->sums[i].currency, currency,
@@ -43,26 +47,27 @@ int
 quote_add(struct cli *cli, struct quote *q, const char *sql, int nparams,
     const char *const *params)
 {
-	PGresult	*res = db_query(cli, sql, nparams, params);
+	SCOPED_ROWS PGresult *res = db_query(cli, sql, nparams, params);
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
 	for (int i = 0; i < PQntuples(res); i++) {
-		const char	*cost = db_text(res, i, "cost");
-		const char	*currency = db_text(res, i, "currency");
-		const char	*kind = db_text(res, i, "unknown_kind");
+		const char *cost = db_text(res, i, "cost");
+		const char *currency = db_text(res, i, "currency");
+		const char *kind = db_text(res, i, "unknown_kind");
 
 		q->tasks += db_i64(res, i, "tasks", 0);
-		q->unpriced += db_i64(res, i, cost == NULL || add_amount(q,
-		    cost, currency != NULL ? currency : "USD") ? "unpriced" :
-		    "tasks", 0);
+		if (cost == NULL ||
+		    add_amount(q, cost, text_or(currency, "USD")))
+			q->unpriced += db_i64(res, i, "unpriced", 0);
+		else
+			q->unpriced += db_i64(res, i, "tasks", 0);
 		q->unbounded += db_i64(res, i, "unbounded", 0);
 		q->stored += db_i64(res, i, "stored", 0);
 		if (kind != NULL)
 			(void)strlcpy(q->unknown_kind, kind,
 			    sizeof(q->unknown_kind));
 	}
-	PQclear(res);
 	return 0;
 }
 
@@ -70,19 +75,13 @@ int
 quote_tasks(struct cli *cli, struct quote *q, const char *with, int nparams,
     const char *const *params)
 {
-	const char	*all[PARAMS_MAX + 1];
-	char		*sql = mem_printf("%s, known AS (SELECT $%d::jsonb), "
-			    "%s", with, nparams + 1, sql_quote_sums);
-	int		 rc = EXIT_CODE_FAILED;
+	SCOPED_TEXT char *sql = mem_printf("%s, known AS (SELECT $%d::jsonb), "
+	    "%s", with, nparams + 1, sql_quote_sums);
+	const char *all[PARAMS_MAX + 1];
 
 	for (int i = 0; i <= PARAMS_MAX; i++)
 		all[i] = i < nparams ? params[i] : q->bases;
-	if (sql != NULL)
-		rc = quote_add(cli, q, sql, nparams + 1, all);
-	else
-		cli_fail(cli, NULL, "out of memory");
-	mem_free(sql);
-	return rc;
+	return quote_add(cli, q, sql, nparams + 1, all);
 }
 
 void
@@ -102,10 +101,10 @@ quote_merge(struct quote *q, const struct quote *more)
 char *
 quote_text(const struct quote *q, char ret[SUMMARY_MAX])
 {
-	char	 part[128];
+	char part[128];
 
 	(void)snprintf(ret, SUMMARY_MAX, "%lld task%s", (long long)q->tasks,
-	    q->tasks == 1 ? "" : "s");
+	    plural_s(q->tasks));
 	for (int i = 0; i < QUOTE_CURRENCIES && q->sums[i].amount[0]; i++) {
 		words_money(q->sums[i].amount, q->sums[i].currency, part,
 		    sizeof(part));
@@ -134,7 +133,7 @@ quote_put_sums(const struct quote *q)
 	(void)putchar('[');
 	for (int i = 0; i < QUOTE_CURRENCIES && q->sums[i].amount[0]; i++) {
 		(void)printf("%s{\"cost\":\"%s\",\"currency\":",
-		    i > 0 ? "," : "", q->sums[i].amount);
+		    text_if(i > 0, ","), q->sums[i].amount);
 		json_put_text(q->sums[i].currency);
 		(void)putchar('}');
 	}
@@ -144,13 +143,12 @@ quote_put_sums(const struct quote *q)
 static int
 describe_spent(struct cli *cli, const char *ids, char ret[SUMMARY_MAX])
 {
-	PGresult	*res = db_query(cli, spent_sql, 1, &ids);
-	struct buf	 b;
-	int64_t		 unpriced = 0;
+	SCOPED_ROWS PGresult *res = db_query(cli, spent_sql, 1, &ids);
+	SCOPED_BUF struct buf b = { .max = SUMMARY_MAX };
+	int64_t unpriced = 0;
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
-	buf_init(&b, SUMMARY_MAX);
 	for (int i = 0; i < PQntuples(res); i++) {
 		words_add_money(&b, db_text(res, i, "billed"),
 		    db_text(res, i, "currency"), "billed");
@@ -160,11 +158,10 @@ describe_spent(struct cli *cli, const char *ids, char ret[SUMMARY_MAX])
 	}
 	if (unpriced > 0)
 		(void)buf_printf(&b, "%s%lld possibly billed at an unknown "
-		    "price", buf_left(&b) > 0 ? ", " : "", (long long)unpriced);
+		    "price", text_if(buf_left(&b) > 0, ", "),
+		    (long long)unpriced);
 	(void)snprintf(ret, SUMMARY_MAX, "Earlier attempts: %s.",
-	    buf_left(&b) > 0 ? buf_text(&b) : "nothing billed");
-	buf_done(&b);
-	PQclear(res);
+	    text_filled_or(buf_text(&b), "nothing billed"));
 	return 0;
 }
 

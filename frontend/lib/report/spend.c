@@ -3,9 +3,14 @@
  */
 #include "frontend/lib/report/spend.h"
 
+#include <sys/param.h>
+
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/err.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/text.h"
 #include "frontend/lib/sheet/sheet.h"
 #include "frontend/lib/opts/when.h"
@@ -39,9 +44,7 @@ static const char	attempts_sql[] =
 static bool
 has_group(const struct spend *s, const char *name)
 {
-	size_t	 i;
-
-	for (i = 0; i < s->nby; i++)
+	for (size_t i = 0; i < s->nby; i++)
 		if (strcmp(s->by[i]->name, name) == 0)
 			return true;
 	return false;
@@ -50,18 +53,21 @@ has_group(const struct spend *s, const char *name)
 static bool
 refuse_group(struct spend *s, const char *text, size_t len)
 {
-	const char	*names[SPEND_GROUPS], *near;
-	char		 word[64];
-	size_t		 i;
+	const char *names[SPEND_GROUPS];
+	char word[64];
 
-	for (i = 0; i < SPEND_GROUPS; i++)
+	for (size_t i = 0; i < SPEND_GROUPS; i++)
 		names[i] = groups[i].name;
 	(void)snprintf(word, sizeof(word), "%.*s", (int)len, text);
-	near = text_nearest(word, names, SPEND_GROUPS);
-	(void)snprintf(s->error, sizeof(s->error), near != NULL ?
-	    "there is no --by \"%s\"; did you mean \"%s\"?" :
-	    "there is no --by \"%s\"; use %s", word, near != NULL ? near :
-	    "kind, provider, model, customer, day, month or job");
+
+	const char *near = text_nearest(word, names, SPEND_GROUPS);
+	if (near != NULL)
+		(void)snprintf(s->error, sizeof(s->error), "there is no --by "
+		    "\"%s\"; did you mean \"%s\"?", word, near);
+	else
+		(void)snprintf(s->error, sizeof(s->error), "there is no --by "
+		    "\"%s\"; use kind, provider, model, customer, day, month "
+		    "or job", word);
 	return false;
 }
 
@@ -85,18 +91,24 @@ spend_group_by(struct spend *s, const char *names)
 	return true;
 }
 
+static const char *
+spell_out(const char *text)
+{
+	if (strcmp(text, "last") == 0)
+		return "last month";
+	if (strcmp(text, "this") == 0)
+		return "this month";
+	return text;
+}
+
 static bool
 read_day(struct spend *s, const char *option, const char *text, char *ret)
 {
-	struct when	 w;
-	struct tm	 tm;
-	time_t		 at;
-	int		 rc;
-
 	if (text == NULL)
 		return true;
-	rc = when_parse(strcmp(text, "last") == 0 ? "last month" :
-	    strcmp(text, "this") == 0 ? "this month" : text, 0, time(NULL), &w);
+
+	struct when w;
+	int rc = when_parse(spell_out(text), 0, time(NULL), &w);
 	if (strcmp(option, "month") == 0 &&
 	    (rc != 0 || w.end - w.start <= 86400)) {
 		w.error = "expected a month such as 2026-11, last or this";
@@ -107,7 +119,10 @@ read_day(struct spend *s, const char *option, const char *text, char *ret)
 		    option, text, w.error);
 		return false;
 	}
-	at = ret == s->until && w.end > w.start ? w.end - 1 : w.start;
+
+	const bool is_last_day = ret == s->until && w.end > w.start;
+	const time_t at = is_last_day ? w.end - 1 : w.start;
+	struct tm tm;
 	return strftime(ret, sizeof(s->since), "%F", gmtime_r(&at, &tm)) > 0;
 }
 
@@ -134,11 +149,15 @@ spend_period(struct spend *s, const char *month, const char *since,
 static const char *
 source_of(const struct spend *s)
 {
-	if (s->job != NULL || has_group(s, "job"))
-		return s->is_shown ? ATTEMPTS("payonce.attempt_amounts") :
-		    ATTEMPTS("payonce.attempt_cost");
-	return s->is_shown ? DAYS("payonce.spend_amounts") :
-	    DAYS("payonce.spend_part");
+	const bool by_attempt = s->job != NULL || has_group(s, "job");
+
+	if (by_attempt && s->is_shown)
+		return ATTEMPTS("payonce.attempt_amounts");
+	if (by_attempt)
+		return ATTEMPTS("payonce.attempt_cost");
+	if (s->is_shown)
+		return DAYS("payonce.spend_amounts");
+	return DAYS("payonce.spend_part");
 }
 
 /* The part of "spent" that is for requests in flight, unless is_shown. */
@@ -159,21 +178,36 @@ void
 spend_query(const struct spend *s, enum spend_form form,
     char sql[SPEND_SQL_MAX], const char *params[SPEND_PARAMS])
 {
-	const char	*values[] = { s->since[0] != '\0' ? s->since : NULL,
-	    s->until[0] != '\0' ? s->until : NULL, s->job, s->kind, s->provider,
+	const char *values[] = { text_filled_or(s->since, NULL),
+	    text_filled_or(s->until, NULL), s->job, s->kind, s->provider,
 	    s->model, s->customer };
-	const bool	 is_report = form == SPEND_REPORT;
-	char		 by[128] = "";
-	size_t		 i;
 
 	memcpy((void *)params, (void *)values, sizeof(values));
 	if (form == SPEND_ATTEMPTS) {
 		memcpy(sql, attempts_sql, sizeof(attempts_sql));
 		return;
 	}
-	for (i = 0; i < s->nby; i++)
+
+	char by[128] = "";
+	for (size_t i = 0; i < s->nby; i++)
 		(void)snprintf(by + strlen(by), sizeof(by) - strlen(by), "%s%s",
-		    i > 0 ? ", " : "", s->by[i]->column);
+		    text_if(i > 0, ", "), s->by[i]->column);
+
+	const bool is_report = form == SPEND_REPORT;
+	const char *counts = is_report ?
+	    "is_total, attempts, unpriced, today, month" : "attempts, unpriced";
+	const char *provider = text_if(is_report && strcmp(by, "kind") == 0,
+	    "CASE WHEN NOT is_total THEN only_provider END AS provider, ");
+	const char *job_names = text_if(has_group(s, "job"),
+	    "(SELECT r.name FROM payonce.run r WHERE r.job_id = m.job_id) AS "
+	    "run, (SELECT f.label FROM payonce.batch_folder f WHERE "
+	    "f.job_id = m.job_id) AS folder, ");
+	const char *last = s->has_reserved ? "reserved" : sql_spend_bars;
+	const char *totals = text_if(is_report, ", (money)");
+	const char *dearest_first = text_if(s->nby <= 1 &&
+	    !has_group(s, "day") && !has_group(s, "month"),
+	    "spent + coalesce(at_risk, 0) DESC NULLS LAST, ");
+
 	(void)snprintf(sql, SPEND_SQL_MAX, "SELECT %s, currency, %s, spent, "
 	    "estimated, at_risk, %s$1 AS since, $2 AS until, %s%s FROM (SELECT "
 	    "*, nullif(max(coalesce(spent, 0) + coalesce(at_risk, 0)) "
@@ -183,43 +217,38 @@ spend_query(const struct spend *s, enum spend_form form,
 	    "coalesce(currency, 'USD') AS money FROM %s" SPEND_FILTERS ") p "
 	    "GROUP BY GROUPING SETS ((%s, money)%s)"
 	    " HAVING " SPEND_EXISTS ") s) m ORDER BY currency, is_total, %s%s",
-	    by, is_report ? "is_total, attempts, unpriced, today, month" :
-	    "attempts, unpriced", is_report && strcmp(by, "kind") == 0 ?
-	    "CASE WHEN NOT is_total THEN only_provider END AS provider, " : "",
-	    has_group(s, "job") ? "(SELECT r.name FROM payonce.run r WHERE "
-	    "r.job_id = m.job_id) AS run, (SELECT f.label FROM "
-	    "payonce.batch_folder f WHERE f.job_id = m.job_id) AS folder, " :
-	    "", s->has_reserved ? "reserved" : sql_spend_bars, by, by,
-	    sql_spend_sums, reserved_of(s), source_of(s),
-	    by, is_report ? ", (money)" : "", s->nby > 1 ||
-	    has_group(s, "day") || has_group(s, "month") ? "" :
-	    "spent + coalesce(at_risk, 0) DESC NULLS LAST, ", by);
+	    by, counts, provider, job_names, last, by, by, sql_spend_sums,
+	    reserved_of(s), source_of(s), by, totals, dearest_first, by);
 }
 
 int
 spend_put_csv(struct buf *out, const PGresult *res, int row)
 {
-	const char	*cells[COLUMNS_MAX];
-	int		 n, rc = row < 0 ? buf_puts(out, SHEET_BOM) : 0;
+	const char *cells[COLUMNS_MAX];
+	const int most = MIN(PQnfields(res), COLUMNS_MAX);
+	int n = 0;
 
-	for (n = 0; n < PQnfields(res) && n < COLUMNS_MAX &&
-	    strcmp(PQfname(res, n), "text_only") != 0; n++)
-		cells[n] = row < 0 ? PQfname(res, n) : PQgetvalue(res, row, n);
-	return rc != 0 ? rc : sheet_put_row(out, cells, (size_t)n);
+	if (row < 0 && buf_puts(out, SHEET_BOM) != 0)
+		return PO_ENOMEM;
+	for (; n < most && strcmp(PQfname(res, n), "text_only") != 0; n++) {
+		if (row < 0)
+			cells[n] = PQfname(res, n);
+		else
+			cells[n] = PQgetvalue(res, row, n);
+	}
+	return sheet_put_row(out, cells, (size_t)n);
 }
 
 int
 spend_print_csv(const PGresult *res)
 {
-	struct buf	 line;
-	int		 row, rc = 0;
+	SCOPED_BUF struct buf line = { .max = 16 << 20 };
 
-	buf_init(&line, 16 << 20);
-	for (row = -1; rc == 0 && row < PQntuples(res); row++) {
+	for (int row = -1; row < PQntuples(res); row++) {
 		buf_reset(&line);
-		if ((rc = spend_put_csv(&line, res, row)) == 0)
-			(void)fputs(buf_text(&line), stdout);
+		if (spend_put_csv(&line, res, row) != 0)
+			return EXIT_CODE_FAILED;
+		(void)fputs(buf_text(&line), stdout);
 	}
-	buf_done(&line);
-	return rc == 0 ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+	return EXIT_CODE_OK;
 }

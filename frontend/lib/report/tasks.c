@@ -1,10 +1,13 @@
 /*
  * tasks.c - queries on tasks and kinds for the command and the console.
  */
+#include <stdcountof.h>
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/text.h"
 #include "frontend/lib/report/report.h"
 #include "frontend/lib/opts/when.h"
 
@@ -30,28 +33,28 @@ tasks_fault(const struct task_filter *f)
 char *
 tasks_refusal(const PGresult *res)
 {
-	const char	*state = res != NULL ? PQresultErrorField(res,
-			    PG_DIAG_SQLSTATE) : NULL;
+	const char *state = PQresultErrorField(res, PG_DIAG_SQLSTATE);
 
 	if (state == NULL || strncmp(state, "22", 2) != 0)
 		return NULL;
-	return mem_strdup(strcmp(state, "22021") == 0 ? "the search text must "
-	    "be UTF-8" : "since and until take an age such as 2h "
-	    "or 30min, or a time such as '2027-01-31 03:00'");
+	if (strcmp(state, "22021") == 0)
+		return mem_strdup("the search text must be UTF-8");
+	return mem_strdup("since and until take an age such as 2h or 30min, or "
+	    "a time such as '2027-01-31 03:00'");
 }
 
 static PGresult *
 find(struct cli *cli, const struct task_filter *f, const char *response,
     char **ret_fault)
 {
-	const char	*params[] = { f->word, f->kind, f->status != NULL ?
-			    words_status_parse(f->status) : NULL, f->customer,
-			    f->job, f->since, f->until, f->before, f->limit,
-			    f->is_brief ? "t" : "f", f->text,
-			    f->text != NULL || response != NULL ? f->depth :
-			    NULL, response, f->is_any_case ? "t" : "f" };
-	struct when	 times[2];
-	PGresult	*res;
+	const char *status = f->status != NULL ? words_status_parse(f->status) :
+	    NULL;
+	const bool is_deep = f->text != NULL || response != NULL;
+	const char *params[] = { f->word, f->kind, status, f->customer, f->job,
+	    f->since, f->until, f->before, f->limit, bool_param(f->is_brief),
+	    f->text, is_deep ? f->depth : NULL, response,
+	    bool_param(f->is_any_case) };
+	struct when times[2];
 
 	if ((*ret_fault = tasks_fault(f)) != NULL)
 		return NULL;
@@ -62,7 +65,8 @@ find(struct cli *cli, const struct task_filter *f, const char *response,
 			    times[i].error);
 			return NULL;
 		}
-	res = db_try(cli, sql_task_list, 14, params);
+
+	PGresult *res = db_try(cli, sql_task_list, countof(params), params);
 	if (PQresultStatus(res) == PGRES_TUPLES_OK)
 		return res;
 	if ((*ret_fault = tasks_refusal(res)) == NULL)
@@ -89,25 +93,26 @@ tasks_find(struct cli *cli, const struct task_filter *f, char **ret_fault)
 char *
 tasks_what(const PGresult *res, int row)
 {
-	const char	*percent = db_text(res, row, "percent");
-	const char	*reason = db_text(res, row, "reason");
-	const char	*detail = db_text(res, row, "detail");
-	const char	*status = db_text(res, row, "status");
-	const char	*words = words_reason(status, reason);
-	const char	*files = db_text(res, row, "files_host");
-	const bool	 is_pending = status != NULL && strcmp(status,
-			    "PENDING") == 0;
-	int64_t		 due = db_i64(res, row, "due_s", 0);
-	char		 when[32];
+	const char *percent = db_text(res, row, "percent");
+	const char *reason = db_text(res, row, "reason");
+	const char *detail = db_text(res, row, "detail");
+	const char *status = db_text(res, row, "status");
+	const char *words = words_reason(status, reason);
+	const char *files = db_text(res, row, "files_host");
+	const bool is_pending = text_is_same(status, "PENDING");
+	const int64_t due = db_i64(res, row, "due_s", 0);
 
 	if (db_text(res, row, "retried_as") != NULL)
 		return mem_printf("retried as #%s", db_text(res, row,
 		    "retried_as"));
 	if (is_pending && due > 0) {
+		char when[32];
+
 		words_ago(-due, when, sizeof(when));
-		return mem_printf("%s%s%s", when, words != NULL ? ": " :
-		    ", at ", words != NULL ? words : db_text(res, row,
-		    "due_text"));
+		if (words != NULL)
+			return mem_printf("%s: %s", when, words);
+		return mem_printf("%s, at %s", when,
+		    db_text(res, row, "due_text"));
 	}
 	if (is_pending && strcmp(files, "vendor batch") == 0)
 		return mem_strdup("for a vendor batch");
@@ -118,13 +123,13 @@ tasks_what(const PGresult *res, int row)
 		return mem_strdup("to be canceled");
 	if (percent != NULL && !words_is_ended(status))
 		return mem_printf("%s %% done", percent);
-	if (status != NULL && strcmp(status, "SUCCEEDED") == 0)
+	if (text_is_same(status, "SUCCEEDED"))
 		words = NULL;
 	else if (words == NULL)
-		words = detail != NULL ? detail : reason;
+		words = text_or(detail, reason);
 	if (words == NULL)
 		words = db_text(res, row, "prompt");
-	return mem_strdup(words != NULL ? words : "");
+	return mem_strdup(text_or_empty(words));
 }
 
 void
@@ -150,7 +155,7 @@ tasks_cost(const PGresult *res, int row, char *ret, size_t cap)
 const char *
 tasks_lost_again(const PGresult *res, int row, char ret[AGAIN_TEXT])
 {
-	char	 money[64];
+	char money[64];
 
 	ret[0] = '\0';
 	if (db_i64(res, row, "paid_attempts", 0) < 2)
@@ -160,6 +165,6 @@ tasks_lost_again(const PGresult *res, int row, char ret[AGAIN_TEXT])
 	(void)snprintf(ret, AGAIN_TEXT,
 	    "Attempt %s: %s requests may have cost %s in all.",
 	    db_text(res, row, "attempt"), db_text(res, row, "paid_attempts"),
-	    money[0] != '\0' ? money : "an unknown amount");
+	    text_filled_or(money, "an unknown amount"));
 	return ret;
 }

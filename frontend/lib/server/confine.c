@@ -16,6 +16,7 @@
 #include "common/process/environ.h"
 #include "common/process/exitcodes.h"
 #include "common/confine/confine.h"
+#include "common/scope.h"
 #include "frontend/lib/report/report.h"
 #include "frontend/lib/server/service.h"
 
@@ -24,26 +25,23 @@ enum { LOGIN_MAX = 4096 };
 int
 service_read_login(struct cli *cli, const struct conf *conf, const char *name)
 {
-	char	*path = mem_printf("%s/%s.login", conf->secrets_dir, name);
-	char	*text = NULL;
-	int	 rc = 0;
+	SCOPED_TEXT char *path = mem_printf("%s/%s.login", conf->secrets_dir,
+	    name);
+	SCOPED_TEXT char *text = NULL;
 
 	errno = 0;
 	if (path != NULL && fd_read_file(path, LOGIN_MAX, &text, NULL) == 0)
 		cli->login = PQconninfoParse(text, NULL);
-	if (cli->login == NULL && errno == EACCES) {
+	if (cli->login != NULL || errno == ENOENT)
+		return 0;
+	if (errno == EACCES)
 		cli_fail(cli, "run it as root, or as the user of payonced",
 		    "%s: %s", path, strerror(errno));
-		rc = EXIT_CODE_CONFIG;
-	} else if (cli->login == NULL && errno != ENOENT) {
+	else
 		cli_fail(cli, "correct the file or remove it", "%s/%s.login: "
 		    "expected a readable file with user=NAME password=WORD",
 		    conf->secrets_dir, name);
-		rc = EXIT_CODE_CONFIG;
-	}
-	mem_free(text);
-	mem_free(path);
-	return rc;
+	return EXIT_CODE_CONFIG;
 }
 
 void
@@ -81,46 +79,42 @@ void
 service_confine_server(const struct cli *cli, const struct conf *conf,
     const char *writable)
 {
-	const struct passwd	*me = getpwuid(geteuid());
-	struct confine_paths	 paths = { .writable = { writable } };
-	PQconninfoOption	*options = PQconninfo(cli->db), *o;
-	const char		*host = PQhost(cli->db);
-	bool			 is_unix = host == NULL ||
-				    strchr("/@", host[0]) != NULL;
-	char			*own[] = {
-		mem_printf("%s/artifacts", conf->state_dir),
-		mem_printf("%s/host_id", conf->state_dir),
-		me != NULL ? mem_printf("%s/.postgresql", me->pw_dir) : NULL
-	};
-	size_t			 i;
+	const struct passwd *me = getpwuid(geteuid());
+	struct confine_paths paths = { .writable = { writable } };
+	PQconninfoOption *options = PQconninfo(cli->db);
+	const char *host = PQhost(cli->db);
+	bool is_unix = host == NULL || strchr("/@", host[0]) != NULL;
+	SCOPED_TEXT char *files = mem_printf("%s/artifacts", conf->state_dir);
+	SCOPED_TEXT char *host_id = mem_printf("%s/host_id", conf->state_dir);
+	SCOPED_TEXT char *certificates = NULL;
 
-	for (i = 0; i < sizeof(own) / sizeof(*own); i++)
-		allow(&paths, own[i]);
-	for (o = options; o != NULL && o->keyword != NULL; o++)
+	if (me != NULL)
+		certificates = mem_printf("%s/.postgresql", me->pw_dir);
+	allow(&paths, files);
+	allow(&paths, host_id);
+	allow(&paths, certificates);
+	for (const PQconninfoOption *o = options;
+	    o != NULL && o->keyword != NULL; o++)
 		if (o->val != NULL && o->val[0] == '/' &&
 		    strncmp(o->keyword, "ssl", 3) == 0)
 			allow(&paths, o->val);
 		else if (o->val != NULL && strcmp(o->keyword, "host") == 0)
 			is_unix |= strpbrk(o->val, "/@") != NULL;
-	for (i = 0; i < conf->gateway.npass; i++)
+	for (size_t i = 0; i < conf->gateway.npass; i++)
 		allow(&paths, provider_ca_file(
 		    conf->gateway.pass[i].kind->api));
 	service_confine(conf, &paths, CONFINE_SERVER |
 	    (is_unix ? CONFINE_UNIX : 0));
 	PQconninfoFree(options);
-	for (i = 0; i < sizeof(own) / sizeof(*own); i++)
-		mem_free(own[i]);
 }
 
 void
 service_confine_fetch(const struct conf *conf)
 {
-	char			*dir = mem_printf("%s/artifacts",
-				    conf->state_dir);
-	struct confine_paths	 paths = { .writable = { dir } };
+	SCOPED_TEXT char *dir = mem_printf("%s/artifacts", conf->state_dir);
+	struct confine_paths paths = { .writable = { dir } };
 
 	if (dir == NULL || fd_mkdir_p(dir, 0750) != 0)
 		fatal("cannot create %s/artifacts", conf->state_dir);
 	service_confine(conf, &paths, 0);
-	mem_free(dir);
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "common/statedir/installation.h"
 #include "conf/conf.h"
 #include "frontend/lib/db/db.h"
@@ -46,13 +47,13 @@ database_refusal(const PGresult *res)
 int
 database_check(struct cli *cli)
 {
-	PGresult	*res = db_try(cli, DATABASE_ID_SQL, 0, NULL);
-	const char	*why = database_refusal(res);
+	SCOPED_ROWS PGresult *res = db_try(cli, DATABASE_ID_SQL, 0, NULL);
+	const char *why = database_refusal(res);
 
-	PQclear(res);
-	if (why != NULL)
-		cli_fail(cli, NULL, "%s", why);
-	return why != NULL ? EXIT_CODE_FAILED : 0;
+	if (why == NULL)
+		return 0;
+	cli_fail(cli, NULL, "%s", why);
+	return EXIT_CODE_FAILED;
 }
 
 /* libpq's message has a part for each address that it has tried. */

@@ -6,6 +6,7 @@
  */
 #include <sys/stat.h>
 
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -16,15 +17,18 @@
 const char *
 download_tag(const char *type)
 {
-	static const char *const	 types[] = { "image/png", "image/jpeg",
+	static const char *const types[] = { "image/png", "image/jpeg",
 	    "image/webp", "image/gif", "image/avif", "video/mp4", "video/webm",
 	    "audio/mpeg", "audio/mp3", "audio/wav", "audio/x-wav", "audio/ogg",
-	    "audio/flac", "audio/aac", NULL };
+	    "audio/flac", "audio/aac" };
 
-	for (size_t i = 0; type != NULL && types[i] != NULL; i++)
-		if (strcmp(types[i], type) == 0)
-			return *type == 'i' ? "img" : *type == 'v' ? "video" :
-			    "audio";
+	for (size_t i = 0; type != NULL && i < countof(types); i++) {
+		if (strcmp(types[i], type) != 0)
+			continue;
+		if (*type == 'i')
+			return "img";
+		return *type == 'v' ? "video" : "audio";
+	}
 	return NULL;
 }
 

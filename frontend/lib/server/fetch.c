@@ -129,18 +129,21 @@ order(int64_t id)
 int
 fetch_order(const char *task)
 {
-	int64_t	 id;
+	int64_t id;
 
-	return has_store && num_parse_i64(task, 1, INT64_MAX, &id) == 0 ?
-	    order(id) : -1;
+	if (!has_store || num_parse_i64(task, 1, INT64_MAX, &id) != 0)
+		return -1;
+	return order(id);
 }
 
 int
 fetch_order_search(const char *ids)
 {
-	const size_t	 len = strlen(ids);
-	int		 fd = len <= SEARCH_IDS_MAX ? order(SEARCH) : -1;
+	const size_t len = strlen(ids);
+	if (len > SEARCH_IDS_MAX)
+		return -1;
 
+	int fd = order(SEARCH);
 	if (fd != -1 && (write(fd, ids, len) != (ssize_t)len ||
 	    write(fd, "\n", 1) != 1))
 		fd_close(&fd);

@@ -30,8 +30,11 @@ port_of(int fd)
 
 	if (getsockname(fd, &a.any, &len) != 0)
 		return 0;
-	return a.any.sa_family == AF_INET ? a.v4.sin_port :
-	    a.any.sa_family == AF_INET6 ? a.v6.sin6_port : 0;
+	if (a.any.sa_family == AF_INET)
+		return a.v4.sin_port;
+	if (a.any.sa_family == AF_INET6)
+		return a.v6.sin6_port;
+	return 0;
 }
 
 int

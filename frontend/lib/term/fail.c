@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/choice.h"
 #include "common/log.h"
 #include "common/process/exitcodes.h"
 #include "frontend/lib/term/term.h"
@@ -19,8 +20,10 @@ static void
 say(const struct cli *cli, const char *fmt, va_list ap)
 {
 	(void)fflush(stdout);	/* keep the order on a terminal */
-	(void)fprintf(stderr, "payonce%s%s: ", cli->verb == NULL ? "" : " ",
-	    cli->verb == NULL ? "" : cli->verb->name);
+	if (cli->verb == NULL)
+		(void)fputs("payonce: ", stderr);
+	else
+		(void)fprintf(stderr, "payonce %s: ", cli->verb->name);
 	(void)vfprintf(stderr, fmt, ap);
 	(void)fputc('\n', stderr);
 }
@@ -64,8 +67,8 @@ cli_advise(const struct cli *cli, FILE *out, const char *fmt, ...)
 void
 cli_fail(const struct cli *cli, const char *next, const char *fmt, ...)
 {
-	char	 line[2048];
-	va_list	 ap;
+	char line[2048];
+	va_list ap;
 
 	va_start(ap, fmt);
 	if (cli->is_logged)
@@ -74,8 +77,8 @@ cli_fail(const struct cli *cli, const char *next, const char *fmt, ...)
 		say(cli, fmt, ap);
 	va_end(ap);
 	if (cli->is_logged)
-		log_warnx("%s%s%s", line, next != NULL ? "; next: " : "",
-		    next != NULL ? next : "");
+		log_warnx("%s%s%s", line, text_if(next != NULL, "; next: "),
+		    text_or_empty(next));
 	else if (next != NULL)
 		cli_advise(cli, stderr, "  next: %s\n", next);
 }
@@ -83,7 +86,7 @@ cli_fail(const struct cli *cli, const char *next, const char *fmt, ...)
 int
 cli_usage(const struct cli *cli, const char *fmt, ...)
 {
-	va_list	 ap;
+	va_list ap;
 
 	va_start(ap, fmt);
 	say(cli, fmt, ap);
@@ -93,7 +96,7 @@ cli_usage(const struct cli *cli, const char *fmt, ...)
 		    stderr);
 	else
 		(void)fprintf(stderr, "  usage: payonce %s%s%s\n",
-		    cli->verb->name, cli->verb->args[0] == '\0' ? "" : " ",
+		    cli->verb->name, text_if(cli->verb->args[0] != '\0', " "),
 		    cli->verb->args);
 	return EXIT_CODE_USAGE;
 }
@@ -114,15 +117,18 @@ cli_who(void)
 void
 cli_help(const struct verb *v)
 {
-	const char	*at = v->more, *end;
+	const char *at = v->more;
 
 	(void)printf("usage: payonce %s%s%s\n  %s\n", v->name,
-	    v->args[0] == '\0' ? "" : " ", v->args, v->help);
-	if (at != NULL)
-		(void)putchar('\n');
-	for (; at != NULL && *at != '\0'; at = end + 1) {
-		end = strchr(at, '\n');
-		(void)printf("%s%.*s\n", end > at ? "  " : "", (int)(end - at),
-		    at);
+	    text_if(v->args[0] != '\0', " "), v->args, v->help);
+	if (at == NULL)
+		return;
+	(void)putchar('\n');
+	while (*at != '\0') {
+		const char *end = strchr(at, '\n');
+
+		(void)printf("%s%.*s\n", text_if(end > at, "  "),
+		    (int)(end - at), at);
+		at = end + 1;
 	}
 }
