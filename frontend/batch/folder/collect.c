@@ -24,8 +24,6 @@
 
 enum { POLL_ROWS = 1000, READ_ROWS = 200, SHOWN_ROWS = 50, WRITE_FACTOR = 4 };
 
-#define NO_PICTURE	"the response has no picture"	/* of read_rows() */
-
 #define JOB_ROWS							\
 	"sum(payonce.row_digest(b.name, t.dedupe_key)) AS digest FROM "	\
 	"payonce.batch_task b JOIN payonce.generation_task t ON "	\
@@ -322,9 +320,8 @@ take_row(struct collector *c, const PGresult *res, int i)
 	else
 		s->task = 0;
 	c->answers.has_text |= s->task != 0;
-	c->answers.has_files |= has_media(&c->output) || (is_unusable &&
-	    strncmp(db_text(res, i, "error"), NO_PICTURE,
-	    strlen(NO_PICTURE)) == 0);
+	c->answers.has_files |= has_media(&c->output) ||
+	    db_bool(res, i, "has_no_picture");
 	b->folder.has_truncated |= is_unusable &&
 	    fill_is_listed("truncated", fault);
 	return spool_row(c, s, res, i, kept);

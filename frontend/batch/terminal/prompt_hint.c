@@ -15,6 +15,7 @@
 #include "common/process/exitcodes.h"
 #include "common/scope.h"
 #include "common/scope_stdio.h"
+#include "common/text.h"
 #include "frontend/batch/batch.h"
 #include "frontend/lib/advice/again.h"
 #include "provider/json.h"
@@ -212,12 +213,9 @@ try_first_row(struct batch *b, const char *const *params, void *arg)
 	bool *is_refused = arg;
 	SCOPED_ROWS PGresult *res =
 	    db_try(b->cli, "SELECT count(*) FROM " ADD_ROWS("true"), 5, params);
-	const char *why = db_refusal(res);
-	char pattern[64];
+	const char *violated = PQresultErrorField(res, PG_DIAG_CONSTRAINT_NAME);
 
-	(void)snprintf(pattern, sizeof(pattern), "line %u: *--prompt*",
-	    b->slots[0].line);
-	*is_refused = why != NULL && fnmatch(pattern, why, 0) == 0;
+	*is_refused = text_is_same(violated, "requires");
 	return -1;
 }
 

@@ -13,6 +13,7 @@
 --   is_pattern              batch_add_alike() may copy this task
 --   is_deferred             the task has an id, and batch_add_alike() will insert it
 --   refusal                 why the row cannot be accepted
+--   lacks_member            that is because its input has none of the required members
 
 -- p_rows is an array of {line, name, identity} with "input" or "steps", and:
 --   keyed          the input that the key hashes, if it is another
@@ -32,7 +33,8 @@
 --   unsigned       what identifies the row without the signatures of its URLs
 --   any_signature  the tasks with that "unsigned" stand for the row
 --   predecessors   the ended models whose results it keeps
--- Returns the tasks that are new, or in a dry run would be.
+-- Returns the tasks that are new, or in a dry run would be.  If the first row is refused for
+-- lack of a required member, the error names the constraint "requires".
 CREATE OR REPLACE FUNCTION payonce.batch_add(p_job bigint, p_rows json,
     p_kind text, p_model text, p_customer text, p_is_dry boolean)
 RETURNS TABLE (kind text, model text, input jsonb)
@@ -50,6 +52,7 @@ DECLARE
 	v_orders	jsonb[];	-- each has a kind, a model and an input
 	v_hashes	bigint[] := '{}'::bigint[];
 	v_refusals	text[] := '{}'::text[];
+	v_constraint	text := '';
 	v_entries	payonce.batch_task[] := '{}'::payonce.batch_task[];
 	v_has_choices	boolean := EXISTS (SELECT FROM payonce.batch_task b
 			    WHERE b.job_id = p_job AND b.chosen_take IS NOT NULL);
@@ -93,6 +96,9 @@ BEGIN
 			  FROM unnest(v_orders) n WHERE r.skip IS NULL AND s.chosen_take IS NULL;
 		END IF;
 		IF s.refusal IS NOT NULL THEN
+			IF s.lacks_member AND r.line = (p_rows->0->>'line')::int THEN
+				v_constraint := 'requires';
+			END IF;
 			v_refusals := array_append(v_refusals, s.refusal);
 			EXIT WHEN cardinality(v_refusals) = 10;
 			CONTINUE;
@@ -137,6 +143,7 @@ EXCEPTION WHEN data_exception OR program_limit_exceeded THEN
 	RAISE EXCEPTION 'payonce: %', concat('line ' || r.line || ': ',
 	    replace(SQLERRM, 'payonce: ', ''))
 	    USING ERRCODE = 'invalid_parameter_value',
+	    CONSTRAINT = CASE WHEN r.line IS NULL THEN v_constraint ELSE '' END,
 	    HINT = 'nothing was enqueued; correct it and run the batch again';
 END $$;
 
@@ -249,6 +256,7 @@ BEGIN
 		IF o.requires <> '{}' AND NOT r.parsed_input ?| o.requires THEN
 			s.refusal := format('the kind %s needs "%s" in each input; --prompt or --template '
 			    'builds it from columns', o.kind, o.requires[1]);
+			s.lacks_member := true;
 		END IF;
 		IF s.refusal IS NOT NULL THEN
 			s.refusal := format('line %s: %s', r.line, s.refusal);
