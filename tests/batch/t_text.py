@@ -645,7 +645,8 @@ class Meaning(Case):
 
     def test_rows_that_are_not_meant(self):
         for rows, args, status, why in [
-            ("prompt\nhi\n", (), 1, 'line 2: .*needs "messages".*--prompt'),
+            ("prompt\nhi\n", (), 1, 'line 2: the API needs "messages", so --prompt is missing'),
+            ("a\n1\n", ("--prompt", "{{a}}", "--set", "image_url=a.jpg"), 1, "the provider cannot read"),
             ("a,b\n1,\n2,#REF!\n", ("--prompt", "x {{b}}"), 1, "(?s)line 2: .*empty.*line 3: .*formula"),
             ("a,b\n1,2\n", ("--prompt", "{{c}}"), 1, "the columns are a, b"),
             ("a\n1\n", ("--prompt", "hi"), 1, "no {{column}}"),

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "common/choice.h"
+#include "common/err.h"
 #include "common/jout.h"
 #include "common/mem.h"
 #include "common/scope.h"
@@ -254,8 +255,7 @@ refuse_local_path(struct reader *r)
 	char	 error[sizeof(r->row.error)];
 
 	memcpy(error, r->row.error, sizeof(error));
-	if (strstr(error, ATTACH_LOCAL) == NULL ||
-	    !inputs_report_paths(r->batch, &r->row, true)) {
+	if (!inputs_report_paths(r->batch, &r->row, true)) {
 		memcpy(r->row.error, error, sizeof(error));
 		return false;
 	}
@@ -324,8 +324,13 @@ reader_take_row(struct reader *r)
 	check_units(r->check, &r->row);
 	if (!name_row(r, name))
 		return false;
-	if (build_key(r, s) != 0) {
-		if (refuse_local_path(r) || refuse_constant_prompt(r))
+
+	const int rc = build_key(r, s);
+
+	if (rc != 0) {
+		if (rc == PO_EPERM && refuse_local_path(r))
+			return false;
+		if (refuse_constant_prompt(r))
 			return false;
 		return reader_complain(r, "%s", r->row.error);
 	}

@@ -226,8 +226,9 @@ check_not_local(struct attachments *a, struct jtext key, struct jtext value)
 	char path[PATH_MAX];
 	if (text[0] != '@' && locate(a, text, path) != 0)
 		return 0;
-	return refuse(a, text, ATTACH_LOCAL "; attach it with "
+	(void)refuse(a, text, "this is a local file; attach it with "
 	    "{\"$file\": \"PATH\"}");
+	return PO_EPERM;
 }
 
 static int

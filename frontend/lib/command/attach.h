@@ -10,7 +10,6 @@
 #include "frontend/lib/report/report.h"
 
 #define INPUT_BYTES_MAX	(16 << 20)
-#define ATTACH_LOCAL	"this is a local file"	/* in that error */
 
 struct attachment;
 
@@ -32,7 +31,8 @@ int	attach_init(const struct cli *, struct attachments *,
 	    const char *source, const char *extra);
 /*
  * Copies an input or job to out, replacing each "$file" with a reference.
- * Returns 0, or a negative code with a message in error.
+ * Returns 0, or a negative code with a message in error.  PO_EPERM says that a
+ * local path stands in place of a URL.
  */
 int	attach_rewrite(struct attachments *, struct jtext, struct buf *out);
 /* Stores the files in the database; 0 or an exit code. */
