@@ -61,12 +61,9 @@ early_stop_check(struct batch *b, const struct progress *p)
 void
 early_stop_trim(const struct batch *b, struct progress *p)
 {
-	char	*wait = strstr(p->counts, " done,");
-
 	if (b->job.stopper[0] == '\0' || b->cli->is_json)
 		return;
-	if (wait != NULL)
-		wait[strlen(" done")] = '\0';
+	p->counts[p->counts_len] = '\0';
 	p->obstacle[0] = '\0';
 	(void)strlcpy(p->errors, "[]", sizeof(p->errors));
 }

@@ -290,8 +290,10 @@ follow_batch(struct batch *b)
 		(void)strlcpy(p.obstacle, held.obstacle, sizeof(p.obstacle));
 		p.awaits_budget = held.awaits_budget;
 		if (p.open == held.open && p.done == held.done &&
-		    p.parked == held.parked && p.unusable == held.unusable)
+		    p.parked == held.parked && p.unusable == held.unusable) {
 			(void)strlcpy(p.counts, held.counts, sizeof(p.counts));
+			p.counts_len = held.counts_len;
+		}
 	}
 	if (p.open > 0 && held.errors[0] != '\0' && strcmp(p.errors, "[]") == 0)
 		memcpy(p.errors, held.errors, sizeof(p.errors));

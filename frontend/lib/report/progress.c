@@ -112,6 +112,7 @@ describe(struct progress *p, const PGresult *pace, const PGresult *wait)
 	add_count(&b, p->canceled, "canceled");
 	(void)buf_printf(&b, "%lld of %lld done", (long long)p->done,
 	    (long long)p->total);
+	p->counts_len = buf_left(&b);
 	if (!db_bool(wait, 0, "is_held"))
 		add_rate(&b, p, pace);
 	if (PQntuples(wait) > 0)

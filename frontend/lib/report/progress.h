@@ -39,6 +39,7 @@ struct progress {
 	bool	is_held;		/* until a person acts */
 	bool	awaits_budget;		/* the obstacle is a budget */
 	char	counts[SUMMARY_MAX];	/* "5 failed, 494 of 500 done" */
+	size_t	counts_len;		/* without the pace and the waits */
 	char	obstacle[SUMMARY_MAX];	/* why tasks wait, or "" */
 	char	errors[ERRORS_MAX];	/* see progress_errors() */
 	enum refusal_kind refusal;
