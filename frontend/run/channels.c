@@ -12,11 +12,12 @@
 #include "common/scope.h"
 #include "common/scope_stdio.h"
 #include "common/text.h"
-#include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/run/keyring.h"
 #include "frontend/run/preload.h"
 #include "frontend/run/run_instance.h"
+
+#define BUN	"bun:"	/* marks a client that Bun has built in */
 
 enum { SHOWN_MAX = 600, BY_HEADER = 1, BY_NAME = 2, BY_HOST = 4 };
 
@@ -74,15 +75,17 @@ blame(const struct conf *conf, const char *host, const char *header,
 
 /*
  * Each line has a host, a protocol, the header that had a placeholder, and the
- * vendor that it names.  An ordinary request has no protocol.
+ * vendor that it names.  An ordinary request has no protocol.  Returns whether
+ * shown names one of Bun's clients.
  */
-static void
+static bool
 read_notes(const struct attempt *a, FILE *file, struct buf *shown,
     struct buf *services, bool is_blamed[SDKS])
 {
 	SCOPED(conf_free) struct conf *conf = NULL;
 	SCOPED_TEXT char *error = NULL;
 	char line[TEXT_MAX], one[2 * TEXT_MAX];
+	bool has_bun = false;
 
 	if (a->own != NULL)
 		(void)conf_load(a->own->conf, &conf, &error);
@@ -96,19 +99,25 @@ read_notes(const struct attempt *a, FILE *file, struct buf *shown,
 			continue;
 
 		struct buf *list = how[0] != '\0' ? shown : services;
+		const bool is_bun = strncmp(how, BUN, strlen(BUN)) == 0;
 
-		if (how[0] != '\0')
+		if (is_bun)
+			(void)snprintf(one, sizeof(one), ", %s (%s under Bun)",
+			    host, how + strlen(BUN));
+		else if (how[0] != '\0')
 			(void)snprintf(one, sizeof(one), ", %s (%s)", host,
 			    how);
 		else
 			(void)snprintf(one, sizeof(one), ", %s (in %s)", host,
 			    header);
 		/* Libraries differ in the case of a header's name. */
-		if (strcasestr(buf_text(list), one) == NULL)
-			(void)buf_puts(list, one);	/* or it is full */
+		if (strcasestr(buf_text(list), one) == NULL &&
+		    buf_puts(list, one) == 0)	/* or it is full */
+			has_bun |= is_bun;
 		if (header[0] != '\0')
 			blame(conf, host, header, vendor, is_blamed);
 	}
+	return has_bun;
 }
 
 void
@@ -121,7 +130,9 @@ channels_print(const struct attempt *a)
 
 	if (file == NULL)
 		return;
-	read_notes(a, file, &shown, &services, is_blamed);
+
+	const bool has_bun = read_notes(a, file, &shown, &services, is_blamed);
+
 	if (buf_left(&shown) > 0) {
 		SCOPED_TEXT char *text = term_clean(buf_text(&shown) + 2);
 
@@ -129,8 +140,8 @@ channels_print(const struct attempt *a)
 		    "payonce to %s. It cannot protect those: no limit counts "
 		    "their calls, and a rerun buys them again, with the calls "
 		    "that build on them.%s\n", text,
-		    text_if(strstr(text, "Bun)") != NULL, " Under Bun, only "
-		    "the global fetch is protected; use that, or Node.js."));
+		    text_if(has_bun, " Under Bun, only the global fetch is "
+		    "protected; use that, or Node.js."));
 	}
 	if (buf_left(&services) > 0) {
 		SCOPED_TEXT char *text = term_clean(buf_text(&services) + 2);

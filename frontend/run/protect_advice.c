@@ -7,14 +7,14 @@
  * other gets only the options, because a command that was pasted unread would
  * give old data, or buy outside the limit.
  */
-#include "common/choice.h"
-#include "common/scope.h"
-#include "common/scope_stdio.h"
 #include "frontend/run/protect_advice.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/scope.h"
+#include "common/scope_stdio.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/run/prices.h"
 

@@ -29,7 +29,7 @@ function watched(original, see) {
 function watchedFetch(library, original) {
   return watched(original, (_, input, init) => {
     if (/^post$/i.test(init?.method ?? input.method))
-      note(`${library} under Bun`, () => [input.url ?? input, init?.headers ?? input.headers]);
+      note(`bun:${library}`, () => [input.url ?? input, init?.headers ?? input.headers]);
   });
 }
 
@@ -37,7 +37,7 @@ function watchedFetch(library, original) {
 function seeRequest(request) {
   const read = () => /** @type {[URL, unknown]} */ (
     [new URL(request.path, `${request.protocol}//${request.getHeader("host") ?? `${request.host}:${request.port}`}`), request.getHeaders()]);
-  if (request.method === "POST") request.end = watched(request.end, () => note("node:https under Bun", read));
+  if (request.method === "POST") request.end = watched(request.end, () => note("bun:node:https", read));
 }
 
 /** @param {unknown} _ @param {unknown} url @param {any} protocols Or the options.  @param {any} options */
