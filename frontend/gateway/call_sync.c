@@ -80,9 +80,10 @@ on_entered(void *arg, const PGresult *res)
 static void
 name_clients(struct gateway *g)
 {
-	SCOPED_BUF struct buf names = {};
+	SCOPED_BUF struct buf names = {
+		.max = (size_t)ACCOUNTS_MAX * (CLIENT_MAX + 1)
+	};
 
-	buf_init(&names, (size_t)ACCOUNTS_MAX * (CLIENT_MAX + 1));
 	for (size_t i = 0; i < g->clients.count; i++)
 		buf_printf(&names, "%s\n", g->clients.list[i].name);
 	if (buf_status(&names) != 0)
@@ -98,10 +99,10 @@ name_clients(struct gateway *g)
 void
 call_sync_lease(struct gateway *g)
 {
-	char		 former[ID_TEXT];
-	struct buf	 held;
-
 	if (!g->has_lease) {
+		SCOPED_BUF struct buf held = {};
+		char former[ID_TEXT];
+
 		memcpy(former, g->number, sizeof(former));
 		(void)snprintf(g->number, sizeof(g->number), "-%u",
 		    1 + arc4random_uniform(INT32_MAX));
@@ -110,7 +111,6 @@ call_sync_lease(struct gateway *g)
 		    "nullif($2, '')::int, $3, $4, $5)", 5,
 		    (const char *[]){ g->number, former, g->address,
 		    g->listener, buf_text(&held) }, NULL, NULL, NULL);
-		buf_done(&held);
 		name_clients(g);
 	} else if (mono_is_before(g->now, g->renew_at))
 		return;
@@ -141,9 +141,11 @@ on_closed(void *arg, const PGresult *res)
 void
 call_sync_closes(struct gateway *g)
 {
-	struct buf	 delivered, undelivered, withdrawn;
-	struct call	*c;
-	const int	 n = call_list(g, is_delivered, &delivered);
+	SCOPED_BUF struct buf delivered = {};
+	SCOPED_BUF struct buf undelivered = {};
+	SCOPED_BUF struct buf withdrawn = {};
+	struct call *c;
+	const int n = call_list(g, is_delivered, &delivered);
 
 	if (call_list(g, is_withdrawn, &withdrawn) > 0)
 		pipeline_add(g->pipeline, "SELECT payonce.call_withdraw($1)", 1,
@@ -156,9 +158,6 @@ call_sync_closes(struct gateway *g)
 	TAILQ_FOREACH(c, &g->calls, entry)
 		if (c->id[0] != '\0' && !is_held(c))
 			call_move(c, CALL_CLOSING);
-	buf_done(&delivered);
-	buf_done(&undelivered);
-	buf_done(&withdrawn);
 }
 
 static void
@@ -212,8 +211,8 @@ on_resends(void *arg, const PGresult *res)
 void
 call_sync_resends(struct gateway *g)
 {
-	struct buf	 ids;
-	struct call	*c;
+	SCOPED_BUF struct buf ids = {};
+	struct call *c;
 
 	TAILQ_FOREACH(c, &g->calls, entry)
 		if (wants_resend(c))
@@ -232,7 +231,6 @@ call_sync_resends(struct gateway *g)
 		if (c->state == CALL_RESEND)
 			call_move(c, CALL_AWAIT);
 	}
-	buf_done(&ids);
 }
 
 static void
@@ -282,8 +280,10 @@ on_polls(void *arg, const PGresult *res)
 void
 call_sync_polls(struct gateway *g)
 {
-	struct buf	 due, async, held;
-	struct call	*c;
+	SCOPED_BUF struct buf due = {};
+	SCOPED_BUF struct buf async = {};
+	SCOPED_BUF struct buf held = {};
+	struct call *c;
 
 	/*
 	 * A caller may have left while the gateway was stalled.  If its call
@@ -305,7 +305,6 @@ call_sync_polls(struct gateway *g)
 			pipeline_add(g->pipeline, "SELECT * FROM "
 			    "payonce.call_lost($1)", 1, (const char *[]){
 			    buf_text(&held) }, NULL, on_lost, g);
-			buf_done(&held);
 		}
 		if (stop_is_overdue(g))
 			pipeline_add(g->pipeline, "SELECT * FROM "
@@ -315,6 +314,4 @@ call_sync_polls(struct gateway *g)
 	TAILQ_FOREACH(c, &g->calls, entry)
 		if (is_polled(c))
 			paid_call_schedule(c);
-	buf_done(&due);
-	buf_done(&async);
 }
