@@ -110,6 +110,21 @@ BEGIN
 		  FROM payonce.generation_task t WHERE t.id = ANY (b.ids)))) p(cost numeric, currency text);
 END $$;
 
+-- What a price counts under a customer's limits.  A budget's estimate stands in for a missing
+-- price, as it does when a task is sent.  The planner inlines this function.
+CREATE OR REPLACE FUNCTION payonce.counted_price(p_customer text, p_kind text, p_cost numeric,
+    p_currency text)
+RETURNS TABLE (kind text, provider text, cost numeric, currency text)
+LANGUAGE sql STABLE AS $$
+	SELECT k.kind, k.provider, coalesce(p_cost, f.estimate),
+	    coalesce(CASE WHEN p_cost IS NULL THEN f.currency END, p_currency)
+	  FROM payonce.kind k
+	  LEFT JOIN LATERAL (SELECT e.* FROM payonce.fallback_estimate(payonce.task_head(NULL,
+		k.kind, k.provider, NULL, NULL, NULL, p_customer, NULL)) e
+		 WHERE p_cost IS NULL OFFSET 0) f ON true
+	 WHERE k.kind = p_kind AND k.provider IS NOT NULL
+$$;
+
 -- Warnings for each of the customer's limits under which this order may wait.  p_prices are the
 -- step_prices() of what it buys, and p_steps all of its steps if it has the key of job p_job.
 -- Any client may ask, so the warnings have no amounts.
@@ -120,30 +135,28 @@ DECLARE
 	v_kept	text[] := ARRAY(SELECT jsonb_object_keys(p_steps)
 		    EXCEPT SELECT p->>'name' FROM jsonb_array_elements(p_prices) p);
 BEGIN
-	RETURN ARRAY(WITH part AS MATERIALIZED (
-		-- A budget's estimate stands in for a missing price, as it does when a task is sent.
-		SELECT p.is_new, p.name, k.kind, k.provider, coalesce(p.cost, f.estimate) AS cost,
-		    coalesce(CASE WHEN p.cost IS NULL THEN f.currency END, p.currency) AS currency
-		  FROM (SELECT true, n.* FROM jsonb_to_recordset(p_prices)
-			    n(name text, kind text, cost numeric, currency text)
-			UNION ALL
-			SELECT false, NULL, q.* FROM payonce.queued_prices(p_customer, p_job, v_kept) q) p(is_new)
-		  JOIN payonce.kind k USING (kind)
-		  LEFT JOIN LATERAL (SELECT e.* FROM payonce.fallback_estimate(payonce.task_head(NULL,
-			k.kind, k.provider, NULL, NULL, NULL, p_customer, NULL)) e
-			 WHERE p.cost IS NULL OFFSET 0) f ON true
-		 WHERE k.provider IS NOT NULL)
+	RETURN ARRAY(WITH new AS MATERIALIZED (
+		SELECT n.name, p.*
+		  FROM jsonb_to_recordset(p_prices) n(name text, kind text, cost numeric, currency text),
+		       payonce.counted_price(p_customer, n.kind, n.cost, n.currency) p),
+	    queued AS MATERIALIZED (
+		SELECT p.* FROM payonce.queued_prices(p_customer, p_job, v_kept) q,
+		    payonce.counted_price(p_customer, q.kind, q.cost, q.currency) p)
 	    SELECT w.warning FROM payonce.customer_limits(p_customer) l,
-		LATERAL (SELECT sum(p.cost) AS total, sum(p.cost) FILTER (WHERE p.is_new) AS added,
-			min(p.name) FILTER (WHERE p.is_new AND p.cost IS NULL) AS unpriced,
-			bool_or(p.is_new AND p.cost IS NULL) AS lacks_price
-		      FROM part p WHERE payonce.budget_counts(l.budget, p.kind, p.provider,
+		LATERAL (SELECT sum(p.cost) AS added, min(p.name) FILTER (WHERE p.cost IS NULL) AS unpriced,
+			bool_or(p.cost IS NULL) AS lacks_price
+		      FROM new p WHERE payonce.budget_counts(l.budget, p.kind, p.provider,
 			coalesce(p.currency, (l.budget).currency))) s,
 		LATERAL (SELECT CASE (l.budget).per WHEN 'day' THEN 'daily'
 			WHEN 'month' THEN 'monthly' ELSE 'total' END) t(period),
 		LATERAL (SELECT format('by its estimate, this order exceeds what is left of the '
 			'customer''s %s limit; what does not fit would wait', t.period)
-		      WHERE s.added > 0 AND s.total > greatest(l.remaining, 0)
+		      -- The queue is priced only if it decides, since that takes far longer.
+		      WHERE CASE WHEN (s.added > 0) IS NOT TRUE THEN false
+			WHEN s.added > l.remaining THEN true
+			ELSE s.added + (SELECT coalesce(sum(p.cost), 0) FROM queued p
+			    WHERE payonce.budget_counts(l.budget, p.kind, p.provider,
+				coalesce(p.currency, (l.budget).currency))) > greatest(l.remaining, 0) END
 		    UNION ALL
 		    SELECT format('%s has no price, so it may wait under the customer''s %s limit',
 			coalesce('step ' || s.unpriced, 'this task'), t.period)

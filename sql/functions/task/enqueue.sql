@@ -64,8 +64,9 @@ DECLARE
 	v_key	text;
 	v_owner	text;
 BEGIN
+	-- Without IS TRUE, a plan for a table without customers reads all of task_owner.
 	SELECT t.dedupe_key, t.customer INTO v_key, v_owner FROM payonce.generation_task t
-	 WHERE t.id = p_task AND t.customer <> v_named;
+	 WHERE t.id = p_task AND (t.customer <> v_named) IS TRUE;
 	IF NOT FOUND THEN
 		RETURN;
 	END IF;

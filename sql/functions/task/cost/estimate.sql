@@ -71,6 +71,10 @@ BEGIN
 	  FROM regexp_matches(v_lines, '(?:^| )from=(\S+)', 'g') m
 	 WHERE m[1] <= to_char(now() AT TIME ZONE 'UTC', 'YYYY-MM-DD');
 	v_sample := payonce.quote_sample(p_kind, v_model, NULL);
+	-- The next plan is costly to start.
+	IF v_sample IS NULL THEN
+		RETURN NULL;
+	END IF;
 
 	RETURN (WITH bill AS (
 		SELECT payonce.full_price(t.cost_actual, t.id, t.kind, t.submit_started_at)

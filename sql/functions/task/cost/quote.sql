@@ -38,33 +38,43 @@ BEGIN
 	RETURN CASE WHEN v BETWEEN '1' AND '1000000000' THEN v::numeric END;
 END $$;
 
+-- The last 200 tasks of a kind that have succeeded.  Only task_found has this order.
+CREATE OR REPLACE FUNCTION payonce.latest_results(p_kind text) RETURNS bigint[]
+LANGUAGE plpgsql STABLE
+    SET enable_sort = off
+AS $$
+BEGIN
+	RETURN ARRAY(SELECT t.id FROM payonce.generation_task t
+	    WHERE t.kind = ANY (ARRAY[p_kind]) AND t.status = 'SUCCEEDED'
+	    ORDER BY t.kind DESC, t.status DESC, t.id DESC LIMIT 200);
+END $$;
+
 -- Up to 20 billed tasks to judge by: those that the job consists of now, or else its
 -- earlier ones, or else at least three of the kind's from the last month.
 CREATE OR REPLACE FUNCTION payonce.quote_sample(p_kind text, p_model text, p_job bigint)
 RETURNS bigint[]
 LANGUAGE plpgsql STABLE
-    SET plan_cache_mode = force_custom_plan SET enable_seqscan = off SET enable_bitmapscan = off
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_bitmapscan = off
 AS $$
 DECLARE
 	v_ids	bigint[] := ARRAY(SELECT t.id FROM payonce.generation_task t
 		    WHERE t.job_id = p_job LIMIT 200);
 BEGIN
-	-- For a small job, this might search all results of the kind.
+	-- For a small job, this might search all results of the kind.  The best index depends on
+	-- the values, so it is planned each time.
 	IF cardinality(v_ids) = 200 THEN
-		v_ids := ARRAY(SELECT t.id FROM payonce.generation_task t
-		    WHERE t.kind = p_kind AND t.status = 'SUCCEEDED' AND t.job_id = p_job
-		    ORDER BY t.id DESC LIMIT 200);
+		EXECUTE 'SELECT ARRAY(SELECT t.id FROM payonce.generation_task t
+		    WHERE t.kind = $1 AND t.status = ''SUCCEEDED'' AND t.job_id = $2
+		    ORDER BY t.id DESC LIMIT 200)' INTO v_ids USING p_kind, p_job;
 	END IF;
-	-- Only task_found has this order.
-	v_ids := v_ids || ARRAY(SELECT t.id FROM payonce.generation_task t
-	    WHERE t.kind = ANY (ARRAY[p_kind]) AND t.status = 'SUCCEEDED'
-	    ORDER BY t.kind DESC, t.status DESC, t.id DESC LIMIT 200);
+	v_ids := v_ids || payonce.latest_results(p_kind);
 	RETURN (SELECT (array_agg(t.id ORDER BY t.id DESC))[:20]
-	      FROM payonce.generation_task t,
+	      FROM (SELECT DISTINCT unnest(v_ids)) a(id),
+		   LATERAL (SELECT * FROM payonce.generation_task o WHERE o.id = a.id OFFSET 0) t,
 		   LATERAL (SELECT CASE WHEN (t.job_id = p_job) IS NOT TRUE THEN 3
 			WHEN (SELECT b.line IS NULL FROM payonce.batch_task b
 			    WHERE b.task_id = t.id) THEN 2 ELSE 1 END OFFSET 0) r(rank)
-	     WHERE t.id = ANY (v_ids) AND (t.kind = p_kind AND t.status = 'SUCCEEDED') IS TRUE
+	     WHERE t.kind = p_kind AND t.status = 'SUCCEEDED'
 	       AND t.model IS NOT DISTINCT FROM p_model
 	       AND coalesce(t.cost_actual, t.cost_partial) > 0
 	       -- A restored task has the input {}.

@@ -51,9 +51,9 @@ BEGIN
 	    LEFT JOIN payonce.batch_task b ON b.task_id = a.id
 	   WHERE CASE WHEN b.task_id IS NOT NULL THEN b.line IS NULL
 		-- Not EXISTS, which the planner may turn into a hash of every step.
-		ELSE (SELECT t.id <> ALL (j.tasks) FROM payonce.generation_task t
-		    JOIN payonce.job j ON j.id = t.job_id
-		   WHERE t.id = a.id AND t.step IS NOT NULL) END);
+		ELSE (SELECT (SELECT t.id <> ALL (j.tasks) FROM payonce.job j WHERE j.id = t.job_id)
+		    FROM payonce.generation_task t
+		   WHERE t.id = a.id AND (t.step IS NOT NULL) IS TRUE) END);
 END $$;
 
 -- Whether an unsent vendor batch is still wanted as it is.
