@@ -23,6 +23,12 @@ api_listed_kinds(const struct call *c)
 	return c->rights != NULL ? c->rights->kinds : NULL;
 }
 
+bool
+api_reads_sql_orders(const struct call *c)
+{
+	return c->rights != NULL && c->rights->reads_sql_orders;
+}
+
 void
 api_send_json(struct call *c, int status, const PGresult *res, int row)
 {

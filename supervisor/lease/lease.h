@@ -36,6 +36,7 @@ struct tick {
 	struct mono	 next_far;	/* also looks for expired leases */
 	bool		 is_far;	/* the last one did */
 	struct mono	 eager_until;	/* next_far comes each second */
+	struct mono	 next_sweep;	/* for missed children */
 	struct mono	 next_head;	/* of a busy kind with slow claims */
 	struct mono	 next_busy;	/* looks at busy kinds */
 	bool		 is_timed;	/* ev_due runs */

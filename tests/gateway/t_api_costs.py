@@ -165,6 +165,11 @@ def read_waits(*waits):
     return {row["n"]: row["body"] for row in db.rows("SELECT * FROM payonce.api_read_waits(%s)", json.dumps(numbered))}
 
 
+def read_group(*jobs):
+    query = "SELECT body FROM unnest(payonce.api_read_group('ann', NULL, NULL, '', %s, true)) body"
+    return [row["body"] for row in db.rows(query, "{%s}" % ",".join(map(str, jobs)))]
+
+
 class Waits(Case):
     def check(self, operation, number, *, is_own=True):
         """Both functions name it exactly if the operation no longer says that it runs."""
@@ -174,6 +179,8 @@ class Waits(Case):
         query = "SELECT * FROM payonce.api_ended(ARRAY[%s::bigint], ARRAY[%s::bigint], '{}')"
         ended = db.rows(query, number, number)[0]
         self.assertEqual(ended[what] == [], status in ("WAITING", "PENDING", "RUNNING", "SUBMITTED"), status)
+        if operation == "getJob":
+            self.assertEqual(read_group(number, 999999), [response if is_own else None, None])
         brought = read_waits({what[:-1]: number, "client": "ann"})
         self.assertEqual(len(brought), len(ended[what]) if is_own else 1, status)
         if brought and operation == "getTask":
@@ -238,7 +245,7 @@ class Waits(Case):
         job = db.execute("SELECT payonce.enqueue_job(%s)", {"steps": {"a": {"kind": "image"}}})
         self.assertEqual(self.check("getJob", job, is_own=False), "RUNNING")
         db.execute("SELECT payonce.cancel_job(%s)", job)
-        self.assertEqual(self.check("getJob", job), "CANCELED")
+        self.assertEqual(self.check("getJob", job, is_own=False), "CANCELED")
 
     def test_what_is_gone_has_ended(self):
         self.assertEqual(db.text("SELECT * FROM payonce.api_ended('{999999}', '{999998}', '{}')"), "{999999}|{999998}")
@@ -252,6 +259,11 @@ class Waits(Case):
             put(task["id"], "SUCCEEDED")
             ended = db.rows("SELECT * FROM payonce.api_ended('{}', '{}', %s)", f"{{{task['id']},{lone},999999}}")
             self.assertEqual(ended, [{"tasks": [], "jobs": named}])
+
+    def test_a_large_job_is_left_to_its_operation(self):
+        steps = [(f"s{n}", {"kind": "image", "input": {"prompt": str(n)}}) for n in range(33)]
+        jobs = [api("createJob", {"steps": dict(steps[:size])})["id"] for size in (32, 33)]
+        self.assertEqual([body and body["id"] for body in read_group(*jobs)], [jobs[0], None])
 
     def test_a_large_response_is_left_to_its_operation(self):
         task = api("createTask", {"kind": "image", "input": {}})["id"]

@@ -54,7 +54,7 @@ PROBES = """
 HOOKS = {
     "api_list": "PERFORM public.pass_gate();",
     "api_estimate": "INSERT INTO public.estimate VALUES (now());",
-    "api_job_json": "PERFORM nextval('public.job_reads');",
+    "api_jobs_json": "PERFORM nextval('public.job_reads');",
     "api_row_json": "PERFORM nextval('public.task_reads');",
     "api_need_object": "PERFORM nextval('public.operations');",
     "api_order_group": "PERFORM nextval('public.order_groups');",
@@ -256,6 +256,19 @@ class Groups(Case):
         self.assertEqual(responses[3].json["id"], responses[4].json["id"])
         self.assertEqual(receive(send(f"/tasks/{responses[13].json['id']}")).status, 404)
         call(f"/tasks/{responses[13].json['id']}", client="bob")
+
+    def test_reads_of_jobs_share_statements(self):
+        own, other = [call("/jobs", JOB)["id"] for _ in range(40)], call("/jobs", JOB, "bob")["id"]
+        set_gate(True)
+        held = send("/tasks")
+        await_gate()
+        reads = [send(f"/jobs/{job}") for job in (*own[:3], other, 999999999, *own[3:])]
+        statements = count("job_reads")
+        self.release()
+        responses = [receive(read) for read in (held, *reads)][1:]
+        self.assertEqual([responses.pop(3).status for _ in range(2)], [404, 404])
+        self.assertEqual([(r.status, r.json["id"]) for r in responses], [(200, job) for job in own])
+        self.assertLess(count("job_reads") - statements, 20)
 
     def test_another_client_overtakes_a_crowd_of_groups(self):
         """Each of its groups uses up a transaction's time, and the skipped ones stay groups."""

@@ -24,7 +24,7 @@ ALLOWED = {
     ": SELECT g.kind, g.reason, g.tasks": "`status` counts the deferred tasks",
 }
 # Functions that each pass must reach, or its traffic has stopped covering a path.
-REACHED = """add_task api_job_json api_list batch_limit budget_load call_advance defer_portion emit_job_end mark_carrier
+REACHED = """add_task api_jobs_json api_list batch_limit budget_load call_advance defer_portion emit_job_end mark_carrier
     cancel_job job_status queue_head run_used settle wake_portion withdraw"""
 
 

@@ -2,7 +2,15 @@
 --
 -- p_began is the request's X-Payonce-Began-At; see api_late.sql.
 
--- An application may give its own tasks any job_id, so ownership is checked.
+-- An application may give its own tasks any job_id, so ownership is checked.  The planner inlines
+-- this function.
+CREATE OR REPLACE FUNCTION payonce.api_own_tasks(c payonce.api_client, p_job bigint)
+RETURNS SETOF bigint LANGUAGE sql STABLE AS $$
+	SELECT j.task_id FROM payonce.job_task j
+	 WHERE j.job_id = p_job
+	   AND c.name = (SELECT a.client FROM payonce.api_task a WHERE a.task_id = j.task_id)
+$$;
+
 CREATE OR REPLACE FUNCTION payonce.api_job_tasks(c payonce.api_client,
     p_id bigint) RETURNS bigint[]
 LANGUAGE plpgsql STABLE
@@ -10,57 +18,43 @@ LANGUAGE plpgsql STABLE
     SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
 BEGIN
-	RETURN ARRAY(SELECT j.task_id FROM payonce.job_task j
-	    JOIN payonce.api_task a USING (task_id)
-	   WHERE j.job_id = p_id AND a.client = c.name ORDER BY 1);
+	RETURN ARRAY(SELECT t.id FROM payonce.api_own_tasks(c, p_id) t(id) ORDER BY 1);
 END $$;
 
--- The amounts of job_cost, for those tasks of a job that the client may read.
-CREATE OR REPLACE FUNCTION payonce.api_job_cost(c payonce.api_client, p_id bigint,
-    OUT spent numeric, OUT at_risk numeric, OUT currency text)
-LANGUAGE plpgsql STABLE
+-- These jobs as the API shows them, in the same order; NULL for an id that is NULL.  The amounts
+-- are those of job_cost, for the tasks that the client may read.
+CREATE OR REPLACE FUNCTION payonce.api_jobs_json(c payonce.api_client, p_ids bigint[])
+RETURNS jsonb[] LANGUAGE plpgsql STABLE
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
     SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
-DECLARE
-	v	record;
 BEGIN
-	SELECT sum(a.spent) AS spent, count(*) - count(a.spent) AS unpriced,
-	    sum(a.at_risk) AS at_risk, count(*) - count(a.at_risk) AS unpriced_risks,
-	    min(a.currency) AS currency, count(DISTINCT a.currency) AS currencies INTO v
-	  FROM payonce.attempt_cost a LEFT JOIN payonce.api_task o USING (task_id)
-	 WHERE a.job_id = p_id AND CASE WHEN o.client = c.name THEN true
-		ELSE payonce.api_reads_sql_task(c, a.task_id) END;
-	IF v.currencies > 1 THEN
-		RETURN;
-	END IF;
-	currency := v.currency;
-	-- Zero would say that a request without a price was free.
-	IF v.unpriced = 0 OR v.spent <> 0 THEN
-		spent := coalesce(v.spent, 0);
-	END IF;
-	IF v.unpriced_risks = 0 OR v.at_risk <> 0 THEN
-		at_risk := coalesce(v.at_risk, 0);
-	END IF;
-END $$;
-
-CREATE OR REPLACE FUNCTION payonce.api_job_json(c payonce.api_client,
-    p_id bigint) RETURNS jsonb
-LANGUAGE plpgsql STABLE
-    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
-AS $$
-DECLARE
-	v_tasks	bigint[] := coalesce(payonce.api_sql_job_tasks(c, p_id),
-		    payonce.api_job_tasks(c, p_id));
-	v_cost	jsonb := to_jsonb(payonce.api_job_cost(c, p_id));
-BEGIN
-	RETURN (SELECT v_cost || jsonb_build_object('id', p_id,
-	    'url', format('%s/jobs/%s', c.base, p_id),
-	    'status', coalesce(payonce.combined_status(array_agg(t.status)), 'SUCCEEDED'),
-	    'warnings', coalesce((SELECT j.warnings FROM payonce.job j WHERE j.id = p_id), '{}'),
-	    'tasks', coalesce(jsonb_agg(payonce.api_task_json(c, t.id, false)
-		ORDER BY t.id), '[]'))
-	  FROM payonce.effective_statuses_of(v_tasks) t);
+	RETURN ARRAY(SELECT CASE WHEN j.id IS NOT NULL THEN jsonb_build_object('id', j.id,
+		'url', format('%s/jobs/%s', c.base, j.id),
+		'status', coalesce(payonce.combined_status(s.statuses), 'SUCCEEDED'),
+		'warnings', coalesce((SELECT o.warnings FROM payonce.job o WHERE o.id = j.id), '{}'),
+		'tasks', coalesce(s.tasks, '[]'),
+		'currency', CASE WHEN m.currencies < 2 THEN m.currency END,
+		-- Zero would say that a request without a price was free.
+		'spent', CASE WHEN m.currencies < 2 AND (m.unpriced = 0 OR m.spent <> 0)
+		    THEN coalesce(m.spent, 0) END,
+		'at_risk', CASE WHEN m.currencies < 2 AND (m.unpriced_risks = 0 OR m.at_risk <> 0)
+		    THEN coalesce(m.at_risk, 0) END) END
+	      FROM unnest(p_ids) WITH ORDINALITY j(id, n),
+		   LATERAL (SELECT array_agg(t.status) AS statuses,
+			jsonb_agg(payonce.api_task_json(c, t.id, false) ORDER BY t.id) AS tasks
+		      FROM (SELECT coalesce(
+			    CASE WHEN c.reads_sql_orders THEN payonce.api_sql_job_tasks(c, j.id) END,
+			    ARRAY(SELECT o.id FROM payonce.api_own_tasks(c, j.id) o(id))) OFFSET 0) l(ids),
+			   payonce.effective_statuses_of(l.ids) t) s,
+		   LATERAL (SELECT sum(a.spent) AS spent, count(*) - count(a.spent) AS unpriced,
+			sum(a.at_risk) AS at_risk, count(*) - count(a.at_risk) AS unpriced_risks,
+			min(a.currency) AS currency, count(DISTINCT a.currency) AS currencies
+		      FROM payonce.attempt_cost a
+		     WHERE a.job_id = j.id AND CASE
+			WHEN c.name = (SELECT o.client FROM payonce.api_task o WHERE o.task_id = a.task_id)
+			THEN true ELSE payonce.api_reads_sql_task(c, a.task_id) END) m
+	     ORDER BY j.n);
 END $$;
 
 -- The customer of an order for this job.  A client's own name is only the default for a

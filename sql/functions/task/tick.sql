@@ -58,8 +58,9 @@ CREATE TRIGGER task_take_turn
 -- What becomes due before the head (a late commit, a requeue, a more urgent
 -- task) is found by the next tick.
 -- p_news_of: of these kinds it wants to hear of new tasks (has_news()).
+-- p_sweeps: it also looks for missed children, which is costly while many steps wait.
 CREATE OR REPLACE FUNCTION payonce.tick(p_owner text, p_kinds text[],
-    p_in_flight boolean, p_news_of text[])
+    p_in_flight boolean, p_news_of text[], p_sweeps boolean DEFAULT true)
 RETURNS TABLE (kind text, next_ms bigint, is_late boolean, is_due boolean,
     head payonce.place)
 LANGUAGE plpgsql SECURITY DEFINER
@@ -90,7 +91,10 @@ BEGIN
 	THEN
 		ANALYZE (SKIP_LOCKED) payonce.generation_task (id);
 	END IF;
-	PERFORM payonce.settle_missed(v_host);
+	PERFORM payonce.settle_again(v_host);
+	IF p_sweeps THEN
+		PERFORM payonce.settle_missed(v_host);
+	END IF;
 	PERFORM payonce.expire_steps(v_host, v_now);
 	DELETE FROM payonce.kind_hold h WHERE h.until_at <= v_now;
 	IF EXISTS (SELECT FROM payonce.kind_hold) THEN

@@ -210,6 +210,19 @@ BEGIN
 	END IF;
 END $$;
 
+-- Repeats settle() for the parents that settle_soon() has left.
+CREATE OR REPLACE FUNCTION payonce.settle_again(p_host text) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+	v_parent bigint;
+BEGIN
+	FOR v_parent IN SELECT u.task_id FROM payonce.unsettled u LIMIT 300 FOR UPDATE SKIP LOCKED LOOP
+		IF payonce.settle(p_host, ARRAY[v_parent], NULL, false) THEN
+			DELETE FROM payonce.unsettled u WHERE u.task_id = v_parent;
+		END IF;
+	END LOOP;
+END $$;
+
 -- settle_missed() finds the children that their parents' end could not see,
 -- because enqueue() had not committed yet (it locks no parent: an application's
 -- open transaction must not hold up the supervisor).  Such a child is young, so
@@ -228,13 +241,7 @@ DECLARE
 		 WHERE t.status = 'WAITING' AND t.id > v_from
 		   AND t.id < v_new[300] ORDER BY t.id LIMIT 300);
 	v_child	bigint;
-	v_parent bigint;
 BEGIN
-	FOR v_parent IN SELECT u.task_id FROM payonce.unsettled u LIMIT 300 FOR UPDATE SKIP LOCKED LOOP
-		IF payonce.settle(p_host, ARRAY[v_parent], NULL, false) THEN
-			DELETE FROM payonce.unsettled u WHERE u.task_id = v_parent;
-		END IF;
-	END LOOP;
 	FOR v_child IN
 		SELECT c.id FROM unnest(v_new || v_old) AS c(id)
 		 WHERE (SELECT bool_and(p.status = 'SUCCEEDED')
