@@ -48,19 +48,18 @@ put_host(const struct setup *s, struct buf *text)
 	(void)statement_add_keys(text, "provider", s->provider, keys);
 }
 
-/* The text with a line for each thing that is missing; NULL: none is. */
-static char *
-edit(const struct setup *s, const char *text)
+/* Puts the text with a line for each thing that is missing; false: none is. */
+static bool
+edit(const struct setup *s, const char *text, struct buf *b)
 {
 	static const char key[] = "database";
 	const bool is_moved = s->database != NULL &&
 	    strcmp(s->database, s->conf->database) != 0;
-	struct buf b = { .max = FILE_CAP };
 
 	if (!is_moved && s->conf->user != NULL && s->model == NULL &&
 	    s->decision == NULL && buf_left(&s->siblings) == 0 &&
 	    !s->is_exposed)
-		return NULL;
+		return false;
 	for (size_t n; *text != '\0'; text += n) {
 		n = strcspn(text, "\n");
 		n += text[n] == '\n';
@@ -69,25 +68,25 @@ edit(const struct setup *s, const char *text)
 			continue;
 		if (is_moved && strncmp(text + strspn(text, " \t"), key,
 		    sizeof(key) - 1) == 0)
-			buf_puts(&b, "# ");
-		buf_printf(&b, "%.*s", (int)n, text);
+			buf_puts(b, "# ");
+		buf_printf(b, "%.*s", (int)n, text);
 	}
 	if (is_moved)
-		buf_printf(&b, "\ndatabase = \"%s\"\n", s->database);
+		buf_printf(b, "\ndatabase = \"%s\"\n", s->database);
 	if (s->conf->user == NULL)
-		buf_printf(&b, "\nuser = \"%s\"\n", s->user);
+		buf_printf(b, "\nuser = \"%s\"\n", s->user);
 	if (s->model != NULL) {
 		SCOPED_TEXT char *kind = kind_text(s);
 
-		buf_printf(&b, "\n%s\n", kind);
-		put_host(s, &b);
+		buf_printf(b, "\n%s\n", kind);
+		put_host(s, b);
 	}
 	if (buf_left(&s->siblings) > 0)
-		buf_printf(&b, "%s%s", text_if(s->model == NULL, "\n"),
+		buf_printf(b, "%s%s", text_if(s->model == NULL, "\n"),
 		    buf_text(&s->siblings));
 	if (s->decision != NULL)
-		buf_printf(&b, "\n%s", s->decision);
-	return buf_steal(&b, NULL);
+		buf_printf(b, "\n%s", s->decision);
+	return true;
 }
 
 /* The directory of payonce.conf.  The caller frees. */
@@ -220,13 +219,19 @@ configure(struct setup *s)
 	if (fd_read_file(s->path, FILE_CAP, &old, NULL) != 0)
 		return fail_errno(s, s->path);
 
-	SCOPED_TEXT char *text = edit(s, old);
+	SCOPED_BUF struct buf text = { .max = FILE_CAP };
+	const bool is_edited = edit(s, old, &text);
 	SCOPED_TEXT char *kind = kind_text(s);
 
-	if (text == NULL || s->is_dry)
-		step(s, text == NULL, "conf", "%s: %s", s->path, kind);
+	if (buf_status(&text) != 0) {
+		cli_fail(s->cli, "shorten it, then run the command again",
+		    "%s is unchanged, because it would exceed 1 MiB", s->path);
+		return EXIT_CODE_FAILED;
+	}
+	if (!is_edited || s->is_dry)
+		step(s, !is_edited, "conf", "%s: %s", s->path, kind);
 	else
-		rc = replace_conf(s, text);
+		rc = replace_conf(s, buf_text(&text));
 	if (!s->is_dry)
 		password_find_exposed(s->path, protect, s);
 	if (rc == 0)

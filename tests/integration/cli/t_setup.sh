@@ -158,6 +158,11 @@ err 'nowhere: No such file'
 echo 'two words' >"$dir/key"
 setup 1 fal --key-file "$dir/key" </dev/null
 err 'key: that is not a key'
+# The file is valid, but has no room for the kind.
+yes '# padding' | head -c $((1048566 - $(wc -c <"$dir/before"))) >>"$conf"
+setup 1 fal --dry-run </dev/null
+err 'payonce.conf is unchanged, because it would exceed 1 MiB'
+cat "$dir/before" >"$conf"
 id "$user" >/dev/null 2>&1
 is 'the status of id' $? 1
 
