@@ -35,4 +35,5 @@ EXTRA_DIST += doc/COMPARE.md doc/DESIGN.md doc/PROMISE.md doc/RUNBOOK.md \
 	doc/PROVIDERS.md doc/UPGRADING.md doc/run.svg doc/console.png doc/task-life.svg
 EXTRA_DIST += doc/APPLICATION.md doc/OWN-API.md doc/SQL.md doc/studio.png
 EXTRA_DIST += doc/internals/TERMS.md doc/internals/CALLS.md doc/internals/ESTIMATES.md \
-	doc/internals/BATCHES.md doc/internals/GUARANTEES.md doc/OLD-NEWS.md
+	doc/internals/BATCHES.md doc/internals/GUARANTEES.md doc/OLD-NEWS.md \
+	doc/internals/OPERATION.md
