@@ -36,4 +36,4 @@ EXTRA_DIST += doc/COMPARE.md doc/DESIGN.md doc/PROMISE.md doc/RUNBOOK.md \
 EXTRA_DIST += doc/APPLICATION.md doc/OWN-API.md doc/SQL.md doc/studio.png
 EXTRA_DIST += doc/internals/TERMS.md doc/internals/CALLS.md doc/internals/ESTIMATES.md \
 	doc/internals/BATCHES.md doc/internals/GUARANTEES.md doc/OLD-NEWS.md \
-	doc/internals/OPERATION.md
+	doc/internals/OPERATION.md doc/internals/TASKS.md
