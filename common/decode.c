@@ -260,7 +260,7 @@ spool(FILE *in, FILE *out, char *error)
 static FILE *
 open_snapshot(const char *path, char *error)
 {
-	SCOPED(close_file) FILE *in = stdin;
+	FILE *in = stdin;
 	FILE *out = NULL;
 
 	if (strcmp(path, "-") != 0)
@@ -268,17 +268,19 @@ open_snapshot(const char *path, char *error)
 	if (in != NULL)
 		out = tmpfile();
 	(void)refuse(error, 0, strerror(errno));
-	if (out == NULL || spool(in, out, error) == 0)
-		return out;
-	(void)fclose(out);
-	return NULL;
+	if (out != NULL && spool(in, out, error) != 0) {
+		(void)fclose(out);
+		out = NULL;
+	}
+	close_file(&in);
+	return out;
 }
 
 FILE *
 decode_open_as(const char *path, struct decoding *d,
     char error[DECODE_ERROR_MAX])
 {
-	SCOPED(close_file) FILE *snapshot = open_snapshot(path, error);
+	FILE *snapshot = open_snapshot(path, error);
 
 	if (snapshot == NULL)
 		return NULL;
@@ -286,13 +288,13 @@ decode_open_as(const char *path, struct decoding *d,
 	FILE *out = tmpfile();
 
 	(void)refuse(error, 0, strerror(errno));
-	if (out == NULL)
-		return NULL;
-	if (convert(snapshot, out, d, error) == 0 &&
-	    fseek(out, 0, SEEK_SET) == 0)
-		return out;
-	(void)fclose(out);
-	return NULL;
+	if (out != NULL && (convert(snapshot, out, d, error) != 0 ||
+	    fseek(out, 0, SEEK_SET) != 0)) {
+		(void)fclose(out);
+		out = NULL;
+	}
+	(void)fclose(snapshot);
+	return out;
 }
 
 FILE *

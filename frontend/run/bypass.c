@@ -81,15 +81,23 @@ read_hosts(const struct attempt *a, struct hosts *h)
 	}
 }
 
+static bool
+has_note(const struct attempt *a, const char *suffix)
+{
+	FILE *file = bypass_open_note(a, suffix);
+
+	if (file == NULL)
+		return false;
+	(void)fclose(file);
+	return true;
+}
+
 bool
 bypass_has_hosts(const struct attempt *a)
 {
 	struct hosts hosts = { .count = 0 };
-	SCOPED_FILE FILE *channels = bypass_open_note(a, ".channels");
 
-	if (channels == NULL)
-		channels = bypass_open_note(a, ".bun-fetch");
-	if (channels != NULL)
+	if (has_note(a, ".channels") || has_note(a, ".bun-fetch"))
 		return true;
 	read_hosts(a, &hosts);
 	return hosts.count > 0;
@@ -135,7 +143,7 @@ print_hosts(const struct attempt *a)
 static void
 print_bun_fetch(const struct attempt *a)
 {
-	SCOPED_FILE FILE *file = bypass_open_note(a, ".bun-fetch");
+	FILE *file = bypass_open_note(a, ".bun-fetch");
 	SCOPED_TEXT char *shown = NULL;
 	char path[PATH_MAX];
 
@@ -143,6 +151,7 @@ print_bun_fetch(const struct attempt *a)
 		return;
 	if (fgets(path, sizeof(path), file) != NULL)
 		shown = term_clean(path);
+	(void)fclose(file);
 	(void)fprintf(stderr, "payonce: warning: %s mentions Bun.fetch, whose "
 	    "calls payonce cannot see. If they go to a vendor's own address, "
 	    "no limit counts them, and a rerun buys them again. Use the global "

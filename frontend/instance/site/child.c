@@ -89,10 +89,11 @@ become(const struct site *s, const char *log_name, int death_signal,
     pid_t parent, char *command)
 {
 	SCOPED_TEXT char *path = mem_printf("%s/log/%s.log", s->dir, log_name);
-	char *argv[WORDS_MAX + 1] = {};
+	char *argv[WORDS_MAX + 1] = { command };
 	sigset_t none;
-	int in, out, n = 0, last = STDERR_FILENO;
+	int in, out, n = 1, last = STDERR_FILENO;
 
+	(void)strsep(&command, "\n");
 	while (n < WORDS_MAX && (argv[n] = strsep(&command, "\n")) != NULL)
 		n++;
 	in = open("/dev/null", O_RDONLY);
