@@ -17,29 +17,26 @@ OPEN = "SELECT FROM payonce.generation_task WHERE kind = 'quick' AND finished_at
 class SlowClaims(TestCase):
     def setUp(self):
         self.site = self.enterContext(installation.temporary(lease=60))
-        self.site.settings += '\nkind quick { command = {"/bin/true"}  concurrency = 32 }'
+        self.site.settings += '\nkind quick { command = {"/bin/true"}  concurrency = 8 }'
         self.site.create()
         self.db = self.site.db
 
     def check(self):
         self.site.add_host("one").wait_until_ready()
-        task = processes.wait(self.order_without_ticks, "a busy kind")
-        succeeded = "SELECT FROM payonce.generation_task WHERE id = %s AND status = 'SUCCEEDED'"
-        processes.wait(lambda: self.db.rows(succeeded, task), "the task to be claimed")
+        processes.wait(self.claims_without_ticks, "a task to be claimed between two ticks", 600)
 
-    def order_without_ticks(self):
-        """The id of a task that was ordered after a burst had ended, unless that has not made the kind busy."""
+    def claims_without_ticks(self):
+        """Orders a task just after a burst.  A try proves nothing if the kind is no longer busy by then."""
         tick = self.db.execute("SELECT pg_get_functiondef('payonce.tick'::regproc)")
         is_due = "k.id IS NOT NULL, CASE"
         self.assertIn(is_due, tick)
-        self.db.execute(ORDER, 100)
+        self.db.execute(ORDER, 150)
         processes.wait(lambda: not self.db.rows(OPEN), "the burst to end")
         self.db.execute(tick.replace(is_due, "false, CASE"))
-        processes.poll(lambda: self.db.execute("SELECT payonce.has_news('quick')") == "f", 2)
-        if task := self.db.execute(ORDER_UNANNOUNCED):
-            return task
+        is_ordered = processes.poll(lambda: self.db.rows(ORDER_UNANNOUNCED), 1)
+        is_claimed = is_ordered and processes.poll(lambda: not self.db.rows(OPEN), 5)
         self.db.execute(tick)
-        return None
+        return is_claimed
 
     def test_a_distant_database(self):
         cluster = self.site.cluster
