@@ -107,7 +107,7 @@ class Unlisted(TestCase):
         buy(shop.name, clips(1), ", model => 'alibaba/wan-2.7'")
         self.assertEqual(shop.sold, ["alibaba/wan-2.7"])
         self.assertIn(
-            "the model has no price, and the dearest listed one would need 2.00 USD; give the budget or kind u_small an",
+            "has no price, and the most expensive listed one would need 2.00 USD; give the budget or kind u_small an",
             " ".join(payonce("show", str(waiting[0])).split()),
         )
 

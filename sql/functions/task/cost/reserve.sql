@@ -31,8 +31,8 @@ BEGIN
 	ELSIF r.source = 'unlisted' AND r.is_trial AND p_spent < b.hard
 	    AND payonce.run_estimate(t.id) IS NULL THEN
 		-- The amount is another model's, so an estimate is better advice than a higher limit.
-		PERFORM payonce.defer_for_price(t, b, format('the model has no price, and the dearest '
-		    'listed one would need %s %s', payonce.rounded(r.need), b.currency));
+		PERFORM payonce.defer_for_price(t, b, format('the model has no price, and the most '
+		    'expensive listed one would need %s %s', payonce.rounded(r.need), b.currency));
 	ELSIF r.source = 'unlisted' AND p_spent < b.hard AND payonce.run_estimate(t.id) IS NULL
 	    AND r.need > nullif(payonce.dearest_bill(t.provider, t.model, r.currency), 0) THEN
 		PERFORM payonce.defer_for_price(t, b, format('the model has no price, and a request '
