@@ -71,6 +71,7 @@ extern const char	sql_batch_stop_reasons[];
 extern const char	sql_batch_models[];
 extern const char	sql_batch_replaced[];
 extern const char	sql_run_models[];
+extern const char	sql_batch_model[];
 extern const char	sql_batch_page[];
 extern const char	sql_batch_poll[];
 extern const char	sql_batch_problems[];

@@ -331,7 +331,7 @@ decide(struct attempt *a, const char *job)
 	return 0;
 }
 
-/* payonce.run_retried() goes by the note. */
+/* The note is a stored code, and must equal payonce.run_retry_note(). */
 static int
 tell_database(struct attempt *a)
 {

@@ -1,5 +1,6 @@
 -- The latest decisions about parked tasks, and corrections of their amounts.  Those that one
 -- person made in one minute with one note are one row.  Only the newest rows are read.
+-- A correction's note is stored only in its event, after the first "; " (resolve.sql).
 SELECT action, actor, note, count(DISTINCT task_id) AS tasks, min(task_id) AS task,
        array_to_string((array_agg(DISTINCT task_id ORDER BY task_id))[2:], ' ') AS others,
        sum(cost) AS cost, currency,

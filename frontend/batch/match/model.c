@@ -25,18 +25,6 @@
 #include "provider/price/retirement.h"
 #include "sql/queries.h"
 
-/* $3 is the first row, which stands for all. */
-static const char	first_sql[] =
-    "SELECT k.provider, m.model, r.input ? k.input_model AS is_in_row, "
-    "(SELECT to_char(j.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD') FROM "
-    "payonce.job j WHERE j.id = nullif($4, '')::bigint) AS began, "
-    "q.based_on = 'the price list' AND (b.basis->'rate_out')::numeric > 0 AND "
-    "coalesce(payonce.output_tokens(r.input) > 1000, true) AS assumes_length "
-    "FROM payonce.kind k, json_to_record(('{' || $3)::json) r(input jsonb), "
-    "LATERAL (SELECT coalesce($2, r.input->>k.input_model, k.model)) m(model), "
-    "payonce.quote_basis(k.kind, m.model, nullif($4, '')::bigint) b(basis), "
-    "payonce.quote(k.kind, r.input, m.model, b.basis) q WHERE k.kind = $1";
-
 /* With -d there is no configuration, and the shipped files apply. */
 static const struct provider *
 find_provider(const struct batch *b, const char *name, struct conf **shipped)
@@ -242,7 +230,7 @@ model_report(struct batch *b, bool is_quoted, FILE *out)
 	    getline(&row, &cap, b->rows) < 0)
 		return 0;
 
-	SCOPED_ROWS PGresult *res = db_query(b->cli, first_sql, 4,
+	SCOPED_ROWS PGresult *res = db_query(b->cli, sql_batch_model, 4,
 	    (const char *[]){ b->kind, b->model, row, b->job.id });
 
 	if (res == NULL)

@@ -69,7 +69,7 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.running_explanation(t payonce.generation_task) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	v_request text := split_part(payonce.last_error_of(t), ': ', 1);
+	v_request text := payonce.failed_request(payonce.last_error_of(t));
 BEGIN
 	RETURN CASE
 	    WHEN t.provider IS NULL THEN NULL

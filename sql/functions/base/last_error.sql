@@ -30,6 +30,12 @@ BEGIN
 	   AND (c.error IS NULL OR c.request <> 'poll');
 END $$;
 
+-- The REQUEST of a last_error.  It is a code, so programs may compare it.
+CREATE OR REPLACE FUNCTION payonce.failed_request(p_error text) RETURNS text
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT split_part(p_error, ': ', 1)
+$$;
+
 -- The error that concerns a task.  For a row of a vendor batch it is its carrier's.
 CREATE OR REPLACE FUNCTION payonce.last_error_of(t payonce.generation_task)
 RETURNS text LANGUAGE plpgsql STABLE SECURITY DEFINER
@@ -145,7 +151,7 @@ BEGIN
 		   AND t.last_error IS NOT NULL AND t.finished_at >= p_since)
 	SELECT a.kind, count(*), min(a.id), (array_agg(a.last_error ORDER BY a.id))[1]
 	  FROM affected a WHERE p_job IS NULL OR a.job_id = p_job
-	 GROUP BY a.kind, split_part(a.last_error, ': ', 1),
+	 GROUP BY a.kind, payonce.failed_request(a.last_error),
 	       split_part(a.last_error, ': ', 2)
 	 ORDER BY 2 DESC, 3 LIMIT CASE WHEN p_job IS NULL THEN 20 ELSE 3 END;
 END $$;

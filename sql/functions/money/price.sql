@@ -1,5 +1,16 @@
 -- price.sql - price estimates.
 
+-- The two values of based_on that programs compare.
+CREATE OR REPLACE FUNCTION payonce.based_on_list() RETURNS text
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT 'the price list'::text
+$$;
+
+CREATE OR REPLACE FUNCTION payonce.based_on_conf() RETURNS text
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT 'payonce.conf'::text
+$$;
+
 -- What a task most likely costs.  This is the only order among the sources:
 --   1. p_firm, what the list's formula gives for its input, unless the kind has
 --      an estimate;
@@ -14,7 +25,7 @@ CREATE OR REPLACE FUNCTION payonce.price_of(p_kind text, p_model text,
     p_firm numeric DEFAULT NULL, p_guess numeric DEFAULT NULL)
 RETURNS TABLE (price numeric, currency text, based_on text)
 LANGUAGE sql STABLE PARALLEL UNSAFE AS $$
-	SELECT p_firm, 'USD', 'the price list'
+	SELECT p_firm, 'USD', payonce.based_on_list()
 	 WHERE p_firm > 0 AND NOT EXISTS (SELECT FROM payonce.kind k
 		WHERE k.kind = p_kind AND k.estimate IS NOT NULL)
 	UNION ALL
@@ -24,11 +35,11 @@ LANGUAGE sql STABLE PARALLEL UNSAFE AS $$
 		(SELECT k.model FROM payonce.kind k WHERE k.kind = p_kind), '')
 	  ORDER BY p.tasks DESC)
 	UNION ALL
-	SELECT k.estimate, coalesce(k.currency, 'USD'), 'payonce.conf'
+	SELECT k.estimate, coalesce(k.currency, 'USD'), payonce.based_on_conf()
 	  FROM payonce.kind k
 	 WHERE k.kind = p_kind AND k.estimate IS NOT NULL
 	UNION ALL
-	SELECT l.cost, 'USD', 'the price list'
+	SELECT l.cost, 'USD', payonce.based_on_list()
 	  FROM (SELECT p_guess OFFSET 0) l(cost) WHERE l.cost > 0
 	LIMIT 1
 $$;

@@ -6,6 +6,13 @@
 -- row of run_call, an attempt may get a response again, but nothing is bought.
 -- Only base/run_key.sql builds these keys or takes them apart.
 
+-- The note with which frontend/run/run_options.c requeues a task.  Stored attempts are
+-- recognized by it, so it is a code and must never be reworded.
+CREATE OR REPLACE FUNCTION payonce.run_retry_note() RETURNS text
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT 'run --retry-parked'::text
+$$;
+
 -- Whether this use of an earlier task is a second purchase, and so no replay.  That holds
 -- if the task was requeued while the use's attempt was the latest, or if it was requeued and
 -- no earlier attempt got its response or bought it with --retry-parked.
@@ -27,7 +34,7 @@ BEGIN
 		    WHERE (o.job_id, o.print, o.n) = (c.job_id, c.print, c.n)
 		      AND o.attempt <> c.attempt AND (e.began_at < v_began) IS NOT FALSE
 		      AND o.is_received AND NOT o.got_error)
-	      AND (p.note = 'run --retry-parked' AND v_began > (SELECT t.submit_started_at
+	      AND (p.note = payonce.run_retry_note() AND v_began > (SELECT t.submit_started_at
 		    FROM payonce.generation_task t WHERE t.id = p_task)) IS NOT TRUE));
 END $$;
 
@@ -38,7 +45,7 @@ BEGIN
 	RETURN ARRAY(SELECT DISTINCT t.id FROM payonce.generation_task t
 	      JOIN payonce.past_attempt p ON p.task_id = t.id
 	     WHERE t.job_id = p_job AND t.attempt > 1 AND p.action = 'requeue'
-	       AND p.note = 'run --retry-parked'
+	       AND p.note = payonce.run_retry_note()
 	       AND p_attempt = (SELECT a.attempt FROM payonce.run_attempt a
 		    WHERE a.job_id = p_job AND a.began_at <= p.superseded_at
 		    ORDER BY a.began_at DESC LIMIT 1));

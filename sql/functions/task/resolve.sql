@@ -332,6 +332,7 @@ BEGIN
 	PERFORM set_config('payonce.evidence', 'resolve', true);
 	PERFORM payonce.correct_entered_cost(v, e, p_cost, p_currency, p_actor);
 	PERFORM set_config('payonce.evidence', '', true);
+	-- home_decisions.sql shows what follows the first "; " as the note, also for old events.
 	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason,
 	    detail, actor)
 	VALUES (v.id, e.attempt, v.status, v.status, 'cost_corrected',

@@ -216,7 +216,7 @@ BEGIN
 		RETURN;
 	END IF;
 	currency := 'USD';
-	based_on := 'the price list';
+	based_on := payonce.based_on_list();
 	SELECT r.ratio, r.bills INTO v_ratio, v_bills FROM payonce.scale_ratio(p_scale->'bills', cost,
 	    payonce.price_traits(v_line, p_input), v_is_firm) r;
 	v_percent := trim_scale(payonce.difference(1, v_ratio));

@@ -237,7 +237,7 @@ BEGIN
 	SELECT * INTO cost, currency, based_on
 	  FROM payonce.scaled_estimate(p_kind, p_input, p_model, b->'scale');
 	-- An average may be that of shorter inputs, and the list overlooks attachments.
-	IF based_on <> 'payonce.conf' AND currency = 'USD' AND b ? 'rate_in' THEN
+	IF based_on <> payonce.based_on_conf() AND currency = 'USD' AND b ? 'rate_in' THEN
 		cost := greatest(cost, payonce.input_size(p_input) * (b->'rate_in')::numeric);
 	END IF;
 END $$;
