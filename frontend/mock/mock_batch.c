@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/scope.h"
@@ -115,18 +116,36 @@ find_batch(const struct conn *conn, const char *path, uint64_t *ret)
 	return is_found;
 }
 
+static void
+put_id(struct buf *json, const char *name, const char *prefix, uint64_t n)
+{
+	char id[32];
+
+	(void)snprintf(id, sizeof(id), "%s%llu", prefix, (unsigned long long)n);
+	jout_string(json, name, id);
+}
+
+static bool
+answer_object(struct conn *conn, struct buf *json)
+{
+	jout_end_object(json);
+	if (buf_status(json) != 0)
+		return false;
+	answer_json(conn, 200, NULL, buf_text(json));
+	return true;
+}
+
 bool
 batch_route(struct conn *conn, const char *path)
 {
 	const bool is_post = strcmp(conn->req.method, "POST") == 0;
-	char json[256];
+	SCOPED_BUF struct buf json = { .max = 256 };
 	uint64_t n;
 
 	if (is_post && strcmp(path, "files") == 0 && upload(conn)) {
-		(void)snprintf(json, sizeof(json), "{\"id\":\"file-%zu\"}",
-		    count);
-		answer_json(conn, 200, NULL, json);
-		return true;
+		jout_object(&json, NULL);
+		put_id(&json, "id", "file-", count);
+		return answer_object(conn, &json);
 	}
 	if (strncmp(path, "files/out-", 10) == 0 && find(path, &n)) {
 		answer_json(conn, 200, NULL, outputs[n - 1]);
@@ -134,9 +153,10 @@ batch_route(struct conn *conn, const char *path)
 	}
 	if (!find_batch(conn, path, &n))
 		return false;
-	(void)snprintf(json, sizeof(json), "{\"id\":\"batch_%zu\","
-	    "\"object\":\"batch\",\"status\":\"completed\","
-	    "\"output_file_id\":\"out-%zu\"}", (size_t)n, (size_t)n);
-	answer_json(conn, 200, NULL, json);
-	return true;
+	jout_object(&json, NULL);
+	put_id(&json, "id", "batch_", n);
+	jout_string(&json, "object", "batch");
+	jout_string(&json, "status", "completed");
+	put_id(&json, "output_file_id", "out-", n);
+	return answer_object(conn, &json);
 }

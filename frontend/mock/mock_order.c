@@ -11,10 +11,13 @@
 #include <string.h>
 
 #include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/scope.h"
 #include "frontend/mock/derived/derived.h"
 #include "frontend/mock/mock.h"
+
+constexpr size_t OTHER_MEMBERS_MAX = 4096;
 
 static const char *const served_members[] = { "submit", "bill", "delay_ms",
     "retry_after", "once", "latency_ms", "never", "end", "price", "artifact",
@@ -170,18 +173,33 @@ count_pictures(const struct order *o, const struct row *row,
 	return 1;
 }
 
-/* The provider's name is that of a header, and so needs no escapes. */
 static void
 store(struct row *row, const struct order *o)
 {
-	SCOPED_TEXT char *text = mem_printf("{\"provider\":\"%s\","
-	    "\"medium\":%d,\"form\":%d,\"text\":%s,\"call\":%s,\"free\":%d,"
-	    "\"usage\":%d,\"quantity\":\"%s\",\"count\":%d}",
-	    row->conn->req.provider, (int)o->medium, (int)row->api,
-	    text_or(row->answer, "null"), json_object_to_json_string(row->call),
-	    o->is_free, o->usage, o->quantity, o->count);
+	const char *answer = text_or(row->answer, "null");
+	const char *call = json_object_to_json_string(row->call);
 
-	row->order = text != NULL ? json_tokener_parse(text) : NULL;
+	row->order = NULL;
+	if (call == NULL)
+		return;
+
+	SCOPED_BUF struct buf json = {
+		.max = strlen(answer) + strlen(call) + OTHER_MEMBERS_MAX
+	};
+
+	jout_object(&json, NULL);
+	jout_string(&json, "provider", row->conn->req.provider);
+	jout_int(&json, "medium", o->medium);
+	jout_int(&json, "form", row->api);
+	jout_raw(&json, "text", answer);
+	jout_raw(&json, "call", call);
+	jout_int(&json, "free", o->is_free);
+	jout_int(&json, "usage", o->usage);
+	jout_string(&json, "quantity", o->quantity);
+	jout_int(&json, "count", o->count);
+	jout_end_object(&json);
+	if (buf_status(&json) == 0)
+		row->order = json_tokener_parse(buf_text(&json));
 }
 
 static void

@@ -19,6 +19,7 @@
 /* A program may see a job end one poll interval before our worker does. */
 enum { SETTLE_MS = 1500, FAILURE_MS = 11000 };
 enum { POLL_MS = 10, PARAMETER_MAX = 1 << 20 };
+constexpr size_t ADDITIONS_MAX = 16 << 20;
 
 static bool
 has_chat(const struct gateway *g, const struct conf_kind *account)
@@ -43,28 +44,26 @@ has_chat(const struct gateway *g, const struct conf_kind *account)
 
 /* What the command needs to know of the kinds' providers. */
 static void
-put_kinds(const struct conf *conf, struct evbuffer *out)
+put_kinds(const struct conf *conf, struct buf *out)
 {
-	const char	*comma = "";
-
-	(void)evbuffer_add_printf(out, ", \"kinds\" : {");
+	jout_object(out, "kinds");
 	for (const struct conf_kind *k = conf->kinds;
 	    k < conf->kinds + conf->nkinds; k++) {
 		if (k->api == NULL)
 			continue;
-		(void)evbuffer_add_printf(out, "%s\"%s\" : {\"poll_ms\" : "
-		    "%lld, \"key\" : \"%s\", \"needs_lookups\" : %s}", comma,
-		    k->name, (long long)provider_poll_delay_ms(k->api,
-		    INT64_MAX, 0), provider_secret_name(k->api),
-		    bool_text(forward_needs_lookups(k->api)));
-		comma = ", ";
+		jout_object(out, k->name);
+		jout_int(out, "poll_ms",
+		    provider_poll_delay_ms(k->api, INT64_MAX, 0));
+		jout_string(out, "key", provider_secret_name(k->api));
+		jout_bool(out, "needs_lookups", forward_needs_lookups(k->api));
+		jout_end_object(out);
 	}
-	(void)evbuffer_add_printf(out, "}");
+	jout_end_object(out);
 }
 
 /* OpenAI's SDK needs the path of a base URL that does not end in /v1. */
 static void
-end_account(const struct conf_kind *k, struct evbuffer *out)
+put_path(const struct conf_kind *k, struct buf *out)
 {
 	const char	*path = provider_base(k->api);
 
@@ -72,78 +71,91 @@ end_account(const struct conf_kind *k, struct evbuffer *out)
 	if (strcmp(provider_secret_name(k->api), "openai") == 0 &&
 	    strcmp(conf_prefix_version(k), "/v1") != 0 &&
 	    strpbrk(path, "\"\\") == NULL)
-		(void)evbuffer_add_printf(out, ", \"path\" : \"%s\"", path);
-	(void)evbuffer_add_printf(out, "}");
+		jout_string(out, "path", path);
 }
 
 /* A command learns from these that a reload has brought its key. */
 static void
-put_key(const struct call *c, const struct conf_kind *k, struct evbuffer *out)
+put_key(const struct call *c, const struct conf_kind *k, struct buf *out)
 {
 	const struct gateway	*g = c->gateway;
 	const struct vendor_key	*key;
 
 	if (adopted_key_has_kind(g, k))
-		(void)evbuffer_add_printf(out, ", \"is_adopted\" : true");
+		jout_bool(out, "is_adopted", true);
 	if (strcmp(c->url, "?keys") != 0 || g->is_sandbox ||
 	    !run_is_owned(g, &c->run, c->client))
 		return;
 	key = &g->vendor_keys[k - g->conf->kinds];
-	(void)evbuffer_add_printf(out, ", \"digest\" : \"%s\", \"stamp\" : "
-	    "%lld", key->digest, (long long)key->stamp);
-	if (key->index != NULL)
-		(void)evbuffer_add_printf(out, ", \"credentials\" : \"%s\"",
-		    key->index);
+	jout_string(out, "digest", key->digest);
+	jout_int(out, "stamp", key->stamp);
+	jout_optional(out, "credentials", key->index);
 }
 
 /* In a sandbox, the command makes the preload's map from these. */
 static void
-put_address(const struct conf_kind *k, struct evbuffer *out)
+put_address(const struct conf_kind *k, struct buf *out)
 {
-	if (strpbrk(provider_base(k->api), "\"\\") == NULL)
-		(void)evbuffer_add_printf(out, ", \"provider\" : \"%s\", "
-		    "\"base\" : \"%s\"", k->provider, provider_base(k->api));
+	if (strpbrk(provider_base(k->api), "\"\\") != NULL)
+		return;
+	jout_string(out, "provider", k->provider);
+	jout_string(out, "base", provider_base(k->api));
+}
+
+static void
+put_account(const struct call *c, const struct conf_kind *k, struct buf *out)
+{
+	jout_object(out, NULL);
+	jout_string(out, "prefix", k->prefix);
+	jout_string(out, "key", provider_secret_name(k->api));
+	jout_bool(out, "has_chat", has_chat(c->gateway, k));
+	put_key(c, k, out);
+	if (c->gateway->conf->mock_port != 0)
+		put_address(k, out);
+	put_path(k, out);
+	jout_end_object(out);
+}
+
+/* Reopens the database's object, and adds what only the gateway knows. */
+static void
+put_report(const struct call *c, const char *body, struct buf *out)
+{
+	const struct conf *conf = c->gateway->conf;
+	SCOPED_BUF struct buf sdks = { .max = PARAMETER_MAX };
+
+	buf_put(out, body, strlen(body) - 1);
+	jout_array(out, "accounts");
+	for (const struct conf_kind *k = conf->kinds;
+	    k < conf->kinds + conf->nkinds; k++)
+		if (k->account == k)
+			put_account(c, k, out);
+	jout_end_array(out);
+	if (conf->mock_port != 0) {
+		jout_object(out, "sandbox");
+		jout_bool(out, "is_owner",
+		    run_is_owned(c->gateway, &c->run, c->client));
+		jout_end_object(out);
+	}
+	if (strstr(body, "\"key_refused\": \"") != NULL ||
+	    strstr(body, "\"lost_kinds\": [") != NULL)
+		put_kinds(conf, out);
+	if (strcmp(c->url, "?sdks") == 0 && conf_put_sdks(conf, &sdks) == 0)
+		jout_raw(out, "sdks", buf_text(&sdks));
+	jout_end_object(out);
 }
 
 static void
 send_report(struct call *c, const char *body)
 {
-	const struct conf *conf = c->gateway->conf;
-	const struct conf_kind *k = conf->kinds;
 	SCOPED_EVBUFFER struct evbuffer *out = evbuffer_new();
-	SCOPED_BUF struct buf sdks = { .max = PARAMETER_MAX };
-	const char *comma = "";
+	SCOPED_BUF struct buf json = { .max = strlen(body) + ADDITIONS_MAX };
 
-	if (out == NULL)
-		return;
-	(void)evbuffer_add_printf(out, "%.*s, \"accounts\" : [",
-	    (int)strlen(body) - 1, body);
-	for (; k < conf->kinds + conf->nkinds; k++) {
-		if (k->account != k)
-			continue;
-		(void)evbuffer_add_printf(out, "%s{\"prefix\" : \"%s\", "
-		    "\"key\" : \"%s\", \"has_chat\" : %s", comma, k->prefix,
-		    provider_secret_name(k->api),
-		    bool_text(has_chat(c->gateway, k)));
-		put_key(c, k, out);
-		if (conf->mock_port != 0)
-			put_address(k, out);
-		end_account(k, out);
-		comma = ", ";
-	}
-	(void)evbuffer_add_printf(out, "]");
-	if (conf->mock_port != 0)
-		(void)evbuffer_add_printf(out, ", \"sandbox\" : {\"is_owner\" "
-		    ": %s}",
-		    bool_text(run_is_owned(c->gateway, &c->run, c->client)));
-	if (strstr(body, "\"key_refused\": \"") != NULL ||
-	    strstr(body, "\"lost_kinds\": [") != NULL)
-		put_kinds(conf, out);
-	if (strcmp(c->url, "?sdks") == 0 && conf_put_sdks(conf, &sdks) == 0)
-		(void)evbuffer_add_printf(out, ", \"sdks\" : %s",
-		    buf_text(&sdks));
-	(void)evbuffer_add_printf(out, "}\n");
-	caller_send_json(&c->caller, 200, out);
+	put_report(c, body, &json);
+	if (out == NULL || buf_status(&json) != 0 ||
+	    evbuffer_add_printf(out, "%s\n", buf_text(&json)) < 0)
+		caller_fail(&c->caller, 503, "overloaded", "Retry.");
+	else
+		caller_send_json(&c->caller, 200, out);
 }
 
 static void

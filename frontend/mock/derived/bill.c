@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "common/choice.h"
+#include "common/jout.h"
 #include "common/scope.h"
 #include "common/text.h"
 #include "frontend/mock/derived/derived.h"
@@ -45,17 +46,21 @@ put_modality(struct json_object *usage, const struct order *o)
 		[MEDIUM_SOUND] = { "AUDIO", "audio" },
 		[MEDIUM_CLIP] = { "VIDEO", "video" }
 	};
-	const char	*member = "output_tokens_by_modality";
-	char		 text[128];
+	const bool has_candidates =
+	    json_object_object_get(usage, "candidatesTokenCount") != NULL;
+	SCOPED_BUF struct buf list = { .max = 256 };
 
-	(void)snprintf(text, sizeof(text), "[{\"modality\":\"%s\","
-	    "\"tokens\":%s}]", names[o->medium][1], o->quantity);
-	if (json_object_object_get(usage, "candidatesTokenCount") != NULL) {
-		member = "candidatesTokensDetails";
-		(void)snprintf(text, sizeof(text), "[{\"modality\":\"%s\","
-		    "\"tokenCount\":%s}]", names[o->medium][0], o->quantity);
-	}
-	(void)json_object_object_add(usage, member, json_tokener_parse(text));
+	jout_array(&list, NULL);
+	jout_object(&list, NULL);
+	jout_string(&list, "modality",
+	    names[o->medium][has_candidates ? 0 : 1]);
+	jout_raw(&list, has_candidates ? "tokenCount" : "tokens", o->quantity);
+	jout_end_object(&list);
+	jout_end_array(&list);
+	if (buf_status(&list) == 0)
+		(void)json_object_object_add(usage, has_candidates ?
+		    "candidatesTokensDetails" : "output_tokens_by_modality",
+		    json_tokener_parse(buf_text(&list)));
 }
 
 static int
