@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/scope.h"
@@ -316,15 +317,17 @@ resume(struct batch *b)
 static int
 print_order(const struct batch *b, const struct preview *p)
 {
-	if (b->cli->is_json) {
-		(void)printf("{\"job\":%s,\"rows\":%zu,",
-		    text_filled_or(b->job.id, "null"), b->nrows);
-		quote_put_json(&p->added);
-		(void)printf(",\"waiting_tasks\":%lld,\"total_estimate\":",
-		    (long long)(p->all.tasks - p->added.tasks));
-		quote_put_sums(&p->all);
-		(void)puts("}");
-	}
+	SCOPED_BUF struct buf json = { .max = JSON_OUTPUT_MAX };
+
+	if (!b->cli->is_json)
+		return 0;
+	jout_object(&json, NULL);
+	jout_raw(&json, "job", text_filled_or(b->job.id, "null"));
+	jout_int(&json, "rows", (int64_t)b->nrows);
+	quote_put_json(&json, &p->added);
+	jout_int(&json, "waiting_tasks", p->all.tasks - p->added.tasks);
+	quote_put_sums(&json, "total_estimate", &p->all);
+	json_print_object(&json);
 	return 0;
 }
 

@@ -63,11 +63,8 @@ follow_plan(struct cli *cli, const char *ids, const struct retry_plan *plan,
 	if (o->is_dry) {
 		const bool is_ok = report_skipped(cli, plan->tasks);
 
-		if (cli->is_json) {
-			(void)putchar('{');
-			quote_put_json(&plan->quote);
-			(void)puts("}");
-		}
+		if (cli->is_json)
+			quote_print_json(&plan->quote);
 		return is_ok ? 0 : EXIT_CODE_FAILED;
 	}
 	if (plan->quote.tasks != 0 && !o->is_yes && !input_confirm(cli))

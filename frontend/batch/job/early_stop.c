@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "common/jout.h"
 #include "common/process/exitcodes.h"
 #include "common/scope.h"
 #include "frontend/lib/advice/again.h"
@@ -100,14 +101,12 @@ early_stop_explain(const struct batch *b, struct stops *s)
 }
 
 void
-early_stop_put_json(const struct batch *b)
+early_stop_put_json(const struct batch *b, struct buf *json)
 {
 	SCOPED_ROWS PGresult *res = read_stopper(b);
 
-	if (PQntuples(res) > 0) {
-		(void)fputs(",\"stopped_by\":", stdout);
-		json_put_text(db_text(res, 0, "error"));
-	}
+	if (PQntuples(res) > 0)
+		jout_string(json, "stopped_by", db_text(res, 0, "error"));
 }
 
 /* The listings are written by now, so they still show each row's error. */

@@ -18,8 +18,8 @@ int	early_stop_check(struct batch *, const struct progress *);
 void	early_stop_trim(const struct batch *, struct progress *);
 /* Prints the provider's message, and collects the steps that go on. */
 void	early_stop_explain(const struct batch *, struct stops *);
-/* Prints that message as a member of the JSON result. */
-void	early_stop_put_json(const struct batch *);
+/* Adds that message as a member to the JSON result. */
+void	early_stop_put_json(const struct batch *, struct buf *);
 /* Queues the rows that were refused for free again, for the next start. */
 int	early_stop_end(struct batch *);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/mono.h"
 #include "common/process/exitcodes.h"
@@ -83,22 +84,31 @@ draw(struct batch *b, const struct progress *p, size_t drawn, bool is_last)
 static void
 print_json(struct batch *b, const struct progress *p)
 {
-	(void)printf("{\"job\":%s,\"rows\":%zu,\"succeeded\":%lld,"
-	    "\"failed\":%lld,\"canceled\":%lld,\"parked\":%lld,"
-	    "\"open\":%lld,\"not_copied\":%zu,\"unusable\":%lld,"
-	    "\"purged\":%zu,\"misread\":%zu", b->job.id, b->nrows,
-	    (long long)p->done, (long long)p->failed,
-	    (long long)p->canceled, (long long)p->parked, (long long)p->open,
-	    b->folder.unsaved, (long long)p->unusable, b->folder.purged,
-	    b->match.misread);
-	(void)printf(",\"errors\":%s", p->errors);
-	if (b->folder.page[0] != '\0')
-		(void)printf(",\"page\":\"%s\"", b->folder.page);
+	SCOPED_BUF struct buf json = { .max = JSON_OUTPUT_MAX };
+
+	jout_object(&json, NULL);
+	jout_raw(&json, "job", b->job.id);
+	jout_int(&json, "rows", (int64_t)b->nrows);
+	jout_int(&json, "succeeded", p->done);
+	jout_int(&json, "failed", p->failed);
+	jout_int(&json, "canceled", p->canceled);
+	jout_int(&json, "parked", p->parked);
+	jout_int(&json, "open", p->open);
+	jout_int(&json, "not_copied", (int64_t)b->folder.unsaved);
+	jout_int(&json, "unusable", p->unusable);
+	jout_int(&json, "purged", (int64_t)b->folder.purged);
+	jout_int(&json, "misread", (int64_t)b->match.misread);
+	jout_raw(&json, "errors", p->errors);
+	jout_optional(&json, "page", text_filled_or(b->folder.page, NULL));
 	if (b->limit > 0)
-		preview_project(b);
-	savings_print(b);
+		preview_project(b, &json);
+	savings_print(b, &json);
+	early_stop_put_json(b, &json);
+	if (buf_status(&json) != 0)
+		return;
+	/* The last members are a query's row, which is printed directly. */
+	(void)fputs(buf_text(&json), stdout);
 	summary_put_sent(b);
-	early_stop_put_json(b);
 	(void)puts("}");
 }
 
@@ -312,9 +322,9 @@ follow_batch(struct batch *b)
 			p.obstacle[0] = '\0';
 		(void)draw(b, &p, 0, true);
 		if (b->limit > 0)
-			preview_project(b);
+			preview_project(b, NULL);
 		summary_advise(b, &p, collect_has_answers(c));
-		savings_print(b);
+		savings_print(b, NULL);
 	}
 	b->terminal.is_closed = true;
 	if (early_stop_end(b) != 0 || b->folder.succeeded != b->job.members)

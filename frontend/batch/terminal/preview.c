@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/choice.h"
+#include "common/jout.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "common/scope.h"
@@ -258,7 +259,7 @@ project_chunk(struct batch *b, const char *const *params, void *arg)
 
 /* Rows of steps, and rows without a quote, are taken at the trial's mean. */
 void
-preview_project(struct batch *b)
+preview_project(struct batch *b, struct buf *json)
 {
 	struct preview p = { .has_waiting = false };
 	struct quote *q = &p.all;
@@ -285,11 +286,9 @@ preview_project(struct batch *b)
 		currency = q->sums[0].currency;
 	}
 	words_money(cost, currency, money, sizeof(money));
-	if (b->cli->is_json) {
-		(void)fputs(",\"projected_cost\":", stdout);
-		json_put_text(cost);
-		(void)fputs(",\"currency\":", stdout);
-		json_put_text(currency);
+	if (json != NULL) {
+		jout_string(json, "projected_cost", cost);
+		jout_string(json, "currency", currency);
 	} else
 		(void)printf("projected cost of all %s rows: %s%s\n", rows,
 		    cost != NULL ? "about " : "unknown", money);

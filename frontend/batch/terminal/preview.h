@@ -19,7 +19,7 @@ struct preview {
 };
 
 int	preview_show(struct batch *, struct preview *);
-/* After --limit: a line, or members of the result, with all rows' cost. */
-void	preview_project(struct batch *);
+/* After --limit: a line, or members of json if given, with all rows' cost. */
+void	preview_project(struct batch *, struct buf *json);
 
 #endif

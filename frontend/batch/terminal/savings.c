@@ -2,6 +2,7 @@
  * savings.c - what a rerun of a batch did not have to buy.
  */
 #include "common/choice.h"
+#include "common/jout.h"
 #include "common/process/exitcodes.h"
 #include "common/scope.h"
 #include "frontend/batch/batch.h"
@@ -34,7 +35,7 @@ put_money(const PGresult *res, const char *column)
 }
 
 void
-savings_print(struct batch *b)
+savings_print(struct batch *b, struct buf *json)
 {
 	SCOPED_ROWS PGresult *res = NULL;
 	int64_t reused = 0, bought = 0, unpriced = 0;
@@ -48,15 +49,13 @@ savings_print(struct batch *b)
 		bought += db_i64(res, i, "bought", 0);
 		unpriced += db_i64(res, i, "unpriced", 0);
 	}
-	if (b->cli->is_json) {
-		(void)printf(",\"reused\":%lld,\"saved\":{", (long long)reused);
-		for (int i = 0; reused > 0 && i < PQntuples(res); i++) {
-			(void)fputs(text_if(i > 0, ","), stdout);
-			json_put_text(db_text(res, i, "currency"));
-			(void)putchar(':');
-			json_put_text(db_text(res, i, "saved"));
-		}
-		(void)putchar('}');
+	if (json != NULL) {
+		jout_int(json, "reused", reused);
+		jout_object(json, "saved");
+		for (int i = 0; reused > 0 && i < PQntuples(res); i++)
+			jout_string(json, db_text(res, i, "currency"),
+			    db_text(res, i, "saved"));
+		jout_end_object(json);
 	} else if (reused + bought > 0) {
 		(void)printf("this start: %lld reused", (long long)reused);
 		put_money(res, "saved");

@@ -21,8 +21,8 @@ struct batch_terminal {
 
 /* savings.c */
 int	savings_begin(struct batch *);
-/* A line if rows were reused; with --json, members of the result. */
-void	savings_print(struct batch *);
+/* A line if rows were reused; or members of json, if that is given. */
+void	savings_print(struct batch *, struct buf *json);
 
 /* suggest.c */
 

@@ -17,6 +17,7 @@
 #include "frontend/cli/cmd/own.h"
 #include "common/choice.h"
 #include "common/fdutil.h"
+#include "common/jout.h"
 #include "common/scope.h"
 #include "common/statedir/disk.h"
 #include "common/statedir/locate.h"
@@ -217,7 +218,12 @@ cmd_fetch(struct cli *cli, int argc, char **argv)
 		return EXIT_CODE_FAILED;
 	}
 	rc = fetch_all(cli, res, is_for_step);
-	if (rc == 0 && cli->is_json)
-		(void)printf("{\"fetched\":%lld}\n", (long long)id);
+	if (rc == 0 && cli->is_json) {
+		SCOPED_BUF struct buf json = { .max = JSON_OUTPUT_MAX };
+
+		jout_object(&json, NULL);
+		jout_int(&json, "fetched", id);
+		json_print_object(&json);
+	}
 	return rc;
 }

@@ -214,9 +214,7 @@ job_quote(struct cli *cli, const char *job)
 	    "WHERE job_id = $1 AND created_at = now())", 1, &job) != 0)
 		return EXIT_CODE_FAILED;
 	if (cli->is_json) {
-		(void)putchar('{');
-		quote_put_json(&q);
-		(void)puts("}");
+		quote_print_json(&q);
 	} else {
 		(void)printf("to buy  %s\nnothing was enqueued\n",
 		    quote_text(&q, text));

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/choice.h"
+#include "common/jout.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "common/scope.h"
@@ -82,13 +83,19 @@ static bool
 describe_formula(const struct rates *rates, char *ret)
 {
 	char	 amount[DECIMAL_MAX], money[80], thousand[1001] = "";
-	char	 inputs[3][2100] = { "{}", "{\"duration\":5}" };
+	SCOPED_BUF struct buf speech = { .max = 3 * sizeof(thousand) };
 	const char *const units[] = { "each", "for 5 seconds",
 		    "per 1K characters" };
 
 	memset(thousand, 'a', sizeof(thousand) - 1);
-	(void)snprintf(inputs[2], sizeof(inputs[2]), "{\"text\":\"%s\","
-	    "\"input\":\"%s\"}", thousand, thousand);
+	jout_object(&speech, NULL);
+	jout_string(&speech, "text", thousand);
+	jout_string(&speech, "input", thousand);
+	jout_end_object(&speech);
+
+	const char *const inputs[] = { "{}", "{\"duration\":5}",
+	    buf_text(&speech) };
+
 	for (size_t i = 0; rates->formula.at != NULL && i < 3; i++) {
 		if (formula_exact_value(rates->formula, (struct jtext){
 		    inputs[i], strlen(inputs[i]) }, amount) != 0)
@@ -162,19 +169,19 @@ put_row(const struct cli *cli, const struct conf *conf, const struct model *m,
 
 	describe(conf_find_provider(conf, m->provider)->provider, m->name, &s);
 	if (cli->is_json) {
-		const char *const members[][2] = { { "provider", m->provider },
-		    { "model", or_null(m->name) }, { "price", s.text },
-		    { "input_per_million", or_null(s.input) },
-		    { "output_per_million", or_null(s.output) },
-		    { "key_variable", variable }, { "ends", or_null(end->day) },
-		    { "successor", or_null(end->successor) } };
+		SCOPED_BUF struct buf json = { .max = JSON_OUTPUT_MAX };
 
-		for (size_t i = 0; i < countof(members); i++) {
-			(void)printf("%c\"%s\":", i == 0 ? '{' : ',',
-			    members[i][0]);
-			json_put_text(members[i][1]);
-		}
-		(void)printf(",\"has_key\":%s}\n", bool_text(is_ready));
+		jout_object(&json, NULL);
+		jout_string(&json, "provider", m->provider);
+		jout_string(&json, "model", or_null(m->name));
+		jout_string(&json, "price", s.text);
+		jout_string(&json, "input_per_million", or_null(s.input));
+		jout_string(&json, "output_per_million", or_null(s.output));
+		jout_string(&json, "key_variable", variable);
+		jout_string(&json, "ends", or_null(end->day));
+		jout_string(&json, "successor", or_null(end->successor));
+		jout_bool(&json, "has_key", is_ready);
+		json_print_object(&json);
 		return;
 	}
 	table_cellf(t, is_ready ? COLOUR_GREEN : COLOUR_NONE, "%s%s",

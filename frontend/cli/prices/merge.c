@@ -8,7 +8,7 @@
 #include "frontend/cli/prices/merge.h"
 
 #include "common/buf.h"
-#include "common/mem.h"
+#include "common/jout.h"
 #include "common/scope.h"
 
 void
@@ -25,15 +25,16 @@ prices_print_entry(const char *prefix, struct slice entry)
 void
 prices_print_json(const struct prices_member *members)
 {
-	for (const struct prices_member *m = members; m->name != NULL; m++) {
-		SCOPED_TEXT char *text = NULL;
+	SCOPED_BUF struct buf json = { .max = JSON_OUTPUT_MAX };
 
+	jout_object(&json, NULL);
+	for (const struct prices_member *m = members; m->name != NULL; m++) {
 		if (m->text.at != NULL)
-			text = mem_strndup(m->text.at, m->text.len);
-		(void)printf("%c\"%s\":", m == members ? '{' : ',', m->name);
-		json_put_text(text);
+			jout_bytes(&json, m->name, m->text.at, m->text.len);
+		else
+			jout_string(&json, m->name, NULL);
 	}
-	(void)puts("}");
+	json_print_object(&json);
 }
 
 struct slice

@@ -18,6 +18,7 @@
 
 #include "common/choice.h"
 #include "common/fdutil.h"
+#include "common/jout.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
 #include "common/scope.h"
@@ -222,16 +223,20 @@ rebuy_ask(const struct cli *cli, const struct instance *o, struct rebuy *ret)
 static void
 print_json(const struct rebuy *r)
 {
+	SCOPED_BUF struct buf json = { .max = JSON_OUTPUT_MAX };
+
+	jout_object(&json, NULL);
 	if (!r->is_known) {
-		(void)puts("{\"decision\":null}");
+		jout_string(&json, "decision", NULL);
 	} else if (!r->is_yes) {
-		(void)puts("{\"decision\":\"no\"}");
+		jout_string(&json, "decision", "no");
 	} else {
-		(void)printf("{\"decision\":\"yes\",\"below\":\"%s\","
-		    "\"per_day\":\"%s\",\"by\":", r->below, r->per_day);
-		json_put_text(r->by);
-		(void)puts("}");
+		jout_string(&json, "decision", "yes");
+		jout_string(&json, "below", r->below);
+		jout_string(&json, "per_day", r->per_day);
+		jout_string(&json, "by", r->by);
 	}
+	json_print_object(&json);
 }
 
 static void

@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "common/jout.h"
 #include "frontend/lib/report/report.h"
 
 /* PostgreSQL's fixed type numbers. */
@@ -132,6 +133,14 @@ json_put_rows(const PGresult *res)
 		(void)putchar('}');
 	}
 	(void)putchar(']');
+}
+
+void
+json_print_object(struct buf *json)
+{
+	jout_end_object(json);
+	if (buf_status(json) == 0)
+		(void)puts(buf_text(json));
 }
 
 void

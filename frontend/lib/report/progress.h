@@ -77,8 +77,10 @@ int	 quote_add(struct cli *, struct quote *, const char *sql, int nparams,
 void	 quote_merge(struct quote *, const struct quote *more);
 /* Returns ret: "500 tasks, about $15.00". */
 char	*quote_text(const struct quote *, char ret[SUMMARY_MAX]);
-void	 quote_put_json(const struct quote *);	/* members, to stdout */
-void	 quote_put_sums(const struct quote *);	/* an array, the same */
+void	 quote_print_json(const struct quote *);
+/* These add to an open JSON object: the quote's members, or only its sums. */
+void	 quote_put_json(struct buf *, const struct quote *);
+void	 quote_put_sums(struct buf *, const char *name, const struct quote *);
 /* Tries a retry of ids ("{1,2}") and rolls it back.  PQclear() ret->tasks. */
 int	 quote_retry(struct cli *, const char *ids, struct retry_plan *ret);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
@@ -120,24 +121,34 @@ quote_text(const struct quote *q, char ret[SUMMARY_MAX])
 }
 
 void
-quote_put_json(const struct quote *q)
+quote_put_sums(struct buf *json, const char *name, const struct quote *q)
 {
-	(void)printf("\"new_tasks\":%lld,\"unpriced\":%lld,\"estimate\":",
-	    (long long)q->tasks, (long long)q->unpriced);
-	quote_put_sums(q);
+	jout_array(json, name);
+	for (int i = 0; i < QUOTE_CURRENCIES && q->sums[i].amount[0]; i++) {
+		jout_object(json, NULL);
+		jout_string(json, "cost", q->sums[i].amount);
+		jout_string(json, "currency", q->sums[i].currency);
+		jout_end_object(json);
+	}
+	jout_end_array(json);
 }
 
 void
-quote_put_sums(const struct quote *q)
+quote_put_json(struct buf *json, const struct quote *q)
 {
-	(void)putchar('[');
-	for (int i = 0; i < QUOTE_CURRENCIES && q->sums[i].amount[0]; i++) {
-		(void)printf("%s{\"cost\":\"%s\",\"currency\":",
-		    text_if(i > 0, ","), q->sums[i].amount);
-		json_put_text(q->sums[i].currency);
-		(void)putchar('}');
-	}
-	(void)putchar(']');
+	jout_int(json, "new_tasks", q->tasks);
+	jout_int(json, "unpriced", q->unpriced);
+	quote_put_sums(json, "estimate", q);
+}
+
+void
+quote_print_json(const struct quote *q)
+{
+	SCOPED_BUF struct buf json = { .max = JSON_OUTPUT_MAX };
+
+	jout_object(&json, NULL);
+	quote_put_json(&json, q);
+	json_print_object(&json);
 }
 
 static int

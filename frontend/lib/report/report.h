@@ -109,9 +109,14 @@ int	 metrics_put(struct cli *, struct buf *);
 
 /* json.c: to stdout, whose errors main() looks for at the end */
 
+/* The cap of a buffer in which jout.h builds a line of --json. */
+constexpr size_t JSON_OUTPUT_MAX = 1 << 28;
+
 /* json_print_rows() prints each row as an object in a line of its own. */
 void	 json_print_rows(const PGresult *);
 void	 json_print_row(const PGresult *, int row);
+/* Ends the object that is open in the buffer, and prints it as a line. */
+void	 json_print_object(struct buf *);
 /*
  * The others print parts of a larger object.  A row's members are its columns;
  * behind a column named text_only stand those that only people are shown.
