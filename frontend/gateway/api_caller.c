@@ -18,7 +18,7 @@ api_default_customer(const struct call *c)
 }
 
 const char *
-api_listed_kinds(const struct call *c)
+api_allowed_kinds(const struct call *c)
 {
 	return c->rights != NULL ? c->rights->kinds : NULL;
 }

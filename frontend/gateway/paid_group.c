@@ -59,7 +59,7 @@ on_admitted(void *arg, const PGresult *res)
 	struct call	*c = arg;
 	int		 row = 0;
 
-	for (int n = 1; c != NULL; c = c->paid.next_in_group, n++) {
+	for (int n = 1; c != NULL; c = c->next_in_group, n++) {
 		if (!paid_call_return(c, res))
 			continue;
 		if (row < PQntuples(res) && db_i64(res, row, "n", -1) == n)
@@ -79,10 +79,10 @@ link_calls(struct call *first)
 		if (c->state == CALL_ADMIT && call_is_due(c) &&
 		    paid_group_fits(c) &&
 		    c->route.kind == first->route.kind && paid_call_leave(c)) {
-			last = last->paid.next_in_group = c;
+			last = last->next_in_group = c;
 			n++;
 		}
-	last->paid.next_in_group = NULL;
+	last->next_in_group = NULL;
 }
 
 void
@@ -97,7 +97,7 @@ paid_group_admit(struct call *first)
 		return;
 	link_calls(first);
 	jout_array(&list, NULL);
-	for (struct call *c = first; c != NULL; c = c->paid.next_in_group) {
+	for (struct call *c = first; c != NULL; c = c->next_in_group) {
 		put_call(c, ++n, &list, &requests);
 		call_move(c, CALL_ADMITTING);
 	}
