@@ -15,7 +15,7 @@ BEGIN
 	    WHEN payonce.unwanted(t) IS NOT NULL
 		OR EXISTS (SELECT FROM payonce.erasure e WHERE e.task_id = t.id)
 	    THEN 'it was canceled or replaced, so it can only be given up'
-	    WHEN NOT payonce.may_resend(t)
+	    WHEN NOT payonce.may_resend(t) OR payonce.parked_cause(t) IN ('match', 'ambiguous')
 	    THEN format('its provider may still have the result; an operator finds the free steps '
 		'with `payonce show %s`', t.id)
 	    WHEN payonce.lacks_input(t.id) THEN 'the database has lost its input; repeat the order first'

@@ -78,6 +78,11 @@ def park(reason="http_503"):
     return task
 
 
+def recheck(task):
+    db.execute("SELECT payonce.request_rechecks(ARRAY[%s::bigint])", task["id"])
+    return claim(expired=True)[0]
+
+
 def decide(task, action="requeue", client="shop", **members):
     body = {"action": action, "attempt": task["attempt"], "actor": "ann"} | members
     return api("resolveTask", task["id"], body, client=client, key=None)
@@ -420,6 +425,19 @@ class Decisions(Case):
                 self.assertIn(words, decide(task)["message"])
                 self.assertIsNone(api("getTask", task["id"])["body"]["requeue_at"])
                 self.assertEqual(decide(task, "failed")["body"]["status"], "FAILED")
+
+    def test_nor_one_that_a_recheck_has_found(self):
+        for finding, is_refused in ("match", True), ("ambiguous", True), ("absent", False), (None, False):
+            with self.subTest(finding):
+                lose()
+                order()
+                (task,) = claim()
+                write(task, "mark", cost=1, currency="USD", lookup_s=600, key_digest="k")
+                write(task, "park", reason="http_503")
+                write(recheck(task), "park", reason="lookup_missed", finding=finding, key_digest="k")
+                self.assertEqual(api("getTask", task["id"])["body"]["requeue_at"] is None, is_refused)
+                decide(task)
+                self.assertEqual(bought(), [] if is_refused else ["picture", "film"])
 
     def test_bad_decisions(self):
         order()
