@@ -211,6 +211,23 @@ class Fallback(Case):
                 self.assertEqual((bought(), status(job)), (["spare", "film"], "SUCCEEDED") if runs else ([], "FAILED"))
                 self.assertEqual(ends(job)["spare"], "SUCCEEDED" if runs else "not_tried")
 
+    def test_the_failure_of_an_entered_id_proves_nothing_although_it_parked_again(self):
+        for attempts, is_entered in itertools.product([1, 3], [True, False]):
+            with self.subTest(attempts=attempts, is_entered=is_entered):
+                lose()
+                order(picture={"attempts": attempts})
+                task = send()
+                if is_entered:
+                    write(task, "park", reason="no_answer")
+                    db.execute("SELECT payonce.resolve(%s, 'adopt', 'ann', 'a slip', 'of bob')", task["id"])
+                    (task,) = claim(expired=True)
+                else:
+                    write(task, "record", request_id="given", deadline_s=1)
+                write(task, "park", reason="poll_deadline")
+                write(recheck(task), "fail", **FREE)
+                expire()
+                self.assertEqual(bought(), [] if is_entered else ["spare", "film"])
+
     def test_refused_content_has_its_code(self):
         job = order(picture={"optional": True}, film={"input": {}, "after": ["picture"]})
         write(send(), "fail", **FREE | {"detail": "NSFW content detected"})

@@ -75,7 +75,7 @@ BEGIN
 	ELSIF v_cause <> 'failed' THEN
 		RETURN 'the same request would fail again';
 	-- The failure may be that of another request, and this attempt's own may be billed.
-	ELSIF t.decided_by IS NOT NULL THEN
+	ELSIF payonce.rests_on_decision(t) THEN
 		RETURN 'a person has supplied its request id';
 	ELSIF payonce.has_other_request(t) THEN
 		RETURN 'a receipt shows another request, which may have been billed';

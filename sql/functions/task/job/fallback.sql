@@ -112,7 +112,7 @@ BEGIN
 	RETURN CASE
 	    WHEN t.id IS NULL THEN 'its job no longer has this step'
 	    WHEN t.status <> 'FAILED' THEN format('%s was canceled', payonce.step_label(t))
-	    WHEN t.decided_by IS NOT NULL
+	    WHEN payonce.rests_on_decision(t)
 	    THEN format('a person has decided about %s', payonce.step_label(t))
 	    WHEN t.submit_started_at IS NOT NULL AND t.cost_actual IS DISTINCT FROM 0
 		OR payonce.has_other_request(t)

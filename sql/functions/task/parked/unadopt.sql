@@ -18,6 +18,15 @@ BEGIN
 	    ORDER BY p.id LIMIT 1);
 END $$;
 
+-- Whether a person has ended this attempt or supplied its request id.  A task that parks again
+-- loses its decided_by.
+CREATE OR REPLACE FUNCTION payonce.rests_on_decision(t payonce.generation_task) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN t.decided_by IS NOT NULL
+	    OR (payonce.entering_decision(t.id, t.attempt, t.remote_request_id)).id IS NOT NULL;
+END $$;
+
 -- Why the task's request id cannot be taken back; NULL if it can.
 CREATE OR REPLACE FUNCTION payonce.unadopt_refusal(t payonce.generation_task) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER
