@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from harness import job_rig, testcase
-from harness.job_rig import api, claim, events, lose, replay, work, write
+from harness.job_rig import api, claim, events, link, lose, replay, work, write
 from harness.postgres import Refused
 from harness.testcase import TestCase
 
@@ -307,6 +307,29 @@ class Orders(Case):
         work()
         for changes in {}, {"start_within": 60}, {"input": {"prompt": "a fox", "seed": 7.0}}:
             self.assertEqual((status(order(picture=changes)), work()), ("SUCCEEDED", []))
+
+    def test_an_edit_that_looks_like_a_mistake_is_refused_once_the_fallback_is_bought(self):
+        def signed_anew():
+            return pair(picture={"input": {"prompt": f"Animate {link()}"}})
+
+        def renamed():
+            return {"steps": {"other": first["steps"]["picture"], "spare": SPARE | {"fallback_for": "other"}}}
+
+        def fails_for_free():
+            write(send(), "fail", **FREE)
+
+        for edit, spare in itertools.product([signed_anew, renamed], [work, park, tick, fails_for_free]):
+            with self.subTest(edit=edit.__name__, spare=spare.__name__):
+                lose()
+                order(first := signed_anew())
+                expire()
+                spare()
+                if spare in (work, park):
+                    self.assertRaisesRegex(Refused, 'PO420 .* another "try"', order, edit())
+                    self.assertEqual(work(), [])
+                else:
+                    order(edit())
+                    self.assertIn(bought(), (["picture", "film"], ["other"]))
 
     def test_a_deadline_is_no_part_of_the_key(self):
         order({"steps": {"picture": {"kind": "clip", "input": PICTURE["input"]}, "film": FILM}})

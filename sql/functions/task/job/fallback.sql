@@ -105,6 +105,22 @@ BEGIN
 	RETURN v_partner;
 END $$;
 
+-- The fallback that was sent in place of the failed step t, or else t.  Its job may no longer
+-- list either.
+CREATE OR REPLACE FUNCTION payonce.sent_for(t payonce.generation_task)
+RETURNS payonce.generation_task LANGUAGE plpgsql STABLE
+    SET enable_seqscan = off
+AS $$
+BEGIN
+	IF t.status <> 'FAILED' OR t.start_within_s IS NULL THEN
+		RETURN t;
+	END IF;
+	RETURN coalesce((SELECT o FROM payonce.generation_task o
+	    WHERE o.id = ANY (ARRAY(SELECT d.child FROM payonce.task_dep d WHERE d.parent = t.id))
+	      AND (o.fallback_for = t.step AND o.submit_started_at IS NOT NULL) IS TRUE
+	    ORDER BY o.id + 0 DESC LIMIT 1), t);
+END $$;
+
 -- Why the fallback of the ended step t is not tried; NULL if it is.
 CREATE OR REPLACE FUNCTION payonce.fallback_refusal(t payonce.generation_task) RETURNS text
 LANGUAGE plpgsql STABLE AS $$

@@ -73,7 +73,9 @@ BEGIN
 	RETURN QUERY WITH replaced AS MATERIALIZED (
 		SELECT t.id, t.step, t.input, right(t.dedupe_key, 64) AS digest,
 		    coalesce(t.unsigned_step, right(t.dedupe_key, 64)) AS digests,
-		    t.submit_started_at IS NOT NULL AND t.status NOT IN ('FAILED', 'CANCELED') AS is_bought
+		    CASE WHEN t.status = 'FAILED' THEN (payonce.sent_for(t)).status
+			WHEN t.submit_started_at IS NOT NULL THEN t.status
+			END NOT IN ('FAILED', 'CANCELED') AS is_bought
 		  FROM payonce.generation_task t
 		 WHERE t.job_id = p_job AND t.step IS NOT NULL AND t.id <> ALL (v_ordered)
 		   AND (t.dedupe_key IS NOT NULL) IS TRUE),
@@ -157,7 +159,8 @@ BEGIN
 		END IF;
 		CONTINUE WHEN payonce.is_unstarted(t);
 		CONTINUE WHEN payonce.is_replaced_step(t.id);
-		CONTINUE WHEN payonce.has_failed_for_free(t);
+		CONTINUE WHEN payonce.has_failed_for_free(t)
+		    AND payonce.has_failed_for_free(payonce.sent_for(t));
 		-- It never started, and this edit replaces the step that stopped it.
 		CONTINUE WHEN t.reason = 'parent_failed' AND p_runnable ? s.name;
 		RETURN format('step %s differs from the %s that it replaces only in the query string of '
