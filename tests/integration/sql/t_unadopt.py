@@ -112,6 +112,29 @@ class TakingBack(Case):
         self.assertCountEqual([list(r.values()) for r in db.rows(books)], [["ann", 0, 1], ["bob", 1, 0]])
         self.assertEqual(db.execute("SELECT sum(spent) FROM payonce.spend_day"), "1")
 
+    def test_it_is_its_owners_candidate_again(self):
+        """Such a task is not bought again, by a client or a standing decision."""
+
+        def give_up():
+            write(claim(expired=True)[0], "park", reason="poll_deadline")
+            resolve(self.first, "failed")
+
+        for then in list, self.succeed, give_up:
+            with self.subTest(then.__name__):
+                lose()
+                self.adopt_wrongly({"picture": STEPS["picture"]})
+                then()
+                db.execute("SELECT payonce.enqueue('clip', '{}', customer => 'bob')")
+                owner = send()
+                db.execute("INSERT INTO payonce.candidate VALUES (%s, 1, '{of bob}')", owner["id"])
+                write(owner, "park", reason="no_answer")
+                candidates = "SELECT payonce.candidates(%s) AS ids"
+                self.assertEqual(db.rows(candidates, owner["id"]), [{"ids": None}])
+                self.take_back()
+                self.assertEqual(db.rows(candidates, owner["id"]), [{"ids": ["of bob"]}])
+                resolve(owner["id"], "adopt", "of bob")
+                self.assertEqual(db.rows("SELECT payonce.unowned_requests('p', 'm', '{of bob}') AS ids"), [{"ids": []}])
+
     def test_what_was_made_from_it_is_withheld_named_and_made_again_on_request(self):
         self.adopt_wrongly()
         self.succeed()

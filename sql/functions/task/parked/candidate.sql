@@ -18,9 +18,10 @@ BEGIN
 		  AND (o.provider = p_provider OR o.model = p_model) OFFSET 0)
 	      AND NOT EXISTS (SELECT FROM payonce.past_attempt p
 		WHERE p.remote_request_id COLLATE "C" = r.id
-		  -- A person who corrects an adopted id gives the first one up.
+		  -- A person who corrects an adopted id, or takes it back, gives it up.
 		  AND p.action <> 'adopt'
-		  AND (p.provider = p_provider OR p.model = p_model) OFFSET 0)
+		  AND (p.provider = p_provider OR p.model = p_model)
+		GROUP BY p.task_id HAVING bool_and(p.action <> 'unadopt'))
 	    GROUP BY r.id ORDER BY min(r.n));
 END $$;
 
