@@ -8,6 +8,11 @@ DECLARE
 		    '$.artifacts[*]'), '[]');
 	v_path	text;
 BEGIN
+	IF t.finished_at IS NULL THEN
+		IF payonce.has_wrong_parent(t.id) THEN
+			RETURN '[]'::jsonb;
+		END IF;
+	END IF;
 	-- Most outputs refer to no file, and need no closer look.
 	IF (jsonb_typeof(t.result->'output') = 'string' OR NOT t.result ? 'has_literals')
 	    AND strpos((t.result->'output')::text, payonce.file_mark()) > 0 THEN

@@ -7,8 +7,8 @@ LANGUAGE sql IMMUTABLE AS $$
 	    OR t.reason = 'not_tried' AND t.fallback_for IS NOT NULL)) IS TRUE
 $$;
 
--- The one place that knows the edges.  It also sends the notifications, so
--- that no path to a status can forget them.  Legal edges without a
+-- The one place that knows the edges.  It also sends the notifications and withholds
+-- a wrong result, so that no path to a status can forget them.  Legal edges without a
 -- notification are let through by the trigger's WHEN, which costs nothing.
 CREATE OR REPLACE FUNCTION payonce.task_status_guard() RETURNS trigger
 LANGUAGE plpgsql AS $$
@@ -46,6 +46,12 @@ BEGIN
 		RAISE EXCEPTION 'payonce: task % is parked; only a person '
 		    '(payonce.resolve) or a receipt moves it', OLD.id
 		    USING ERRCODE = 'check_violation';
+	END IF;
+	IF NEW.parent_count > 0 AND NEW.status IN ('SUCCEEDED', 'FAILED') AND NEW.result IS NOT NULL THEN
+		IF payonce.has_wrong_parent(NEW.id) THEN
+			NEW := payonce.without_wrong_result(NEW,
+			    coalesce(payonce.host_of(OLD.lease_owner), NEW.decided_by, 'payonce'));
+		END IF;
 	END IF;
 	-- For the log of the program that made the change.  A detail may quote a prompt.
 	IF NEW.status IN ('FAILED', 'OUTCOME_UNKNOWN') AND OLD.status <> 'OUTCOME_UNKNOWN' THEN

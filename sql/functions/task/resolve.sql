@@ -390,6 +390,10 @@ BEGIN
 		RAISE EXCEPTION 'payonce: succeeded needs the result of task %',
 		    v.id USING ERRCODE = 'invalid_parameter_value',
 		    HINT = 'add --result JSON (in SQL: result => ...)';
+	ELSIF action = 'succeeded' AND payonce.has_wrong_parent(v.id) THEN
+		RAISE EXCEPTION 'payonce: task % was made from a result that was taken back', v.id
+		    USING ERRCODE = 'object_not_in_prerequisite_state',
+		    HINT = 'resolve it as failed, and then retry it';
 	END IF;
 
 	PERFORM payonce.resolve_keep_attempt(v, action, actor, note, cost, currency);

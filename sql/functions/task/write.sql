@@ -25,7 +25,7 @@ CREATE OR REPLACE FUNCTION payonce.lock_changes(p_changes json,
     OUT changes payonce.change[], OUT busy bigint[], OUT ops text[],
     OUT has_echo boolean, OUT has_request boolean, OUT has_callback boolean,
     OUT has_budgets boolean, OUT has_rechecks boolean, OUT has_missing_fee boolean,
-    OUT has_adopted boolean, OUT has_parents boolean, OUT steps bigint[])
+    OUT has_adopted boolean, OUT steps bigint[])
 LANGUAGE plpgsql AS $$
 DECLARE
 	v_all	payonce.change[];
@@ -43,10 +43,10 @@ BEGIN
 		    WHERE CASE WHEN a.op = 'mark' THEN payonce.has_budget(a.id) END);
 	END IF;
 	changes := '{}';
-	FOR v_row IN SELECT a.change, leased.decided_by, leased.step, leased.parent_count
+	FOR v_row IN SELECT a.change, leased.decided_by, leased.step
 	  FROM (SELECT u.change, (u.change).id, (u.change).token
 		  FROM (SELECT unnest(v_all) AS change) u ORDER BY 2, (u.change).op <> 'mark') a,
-	    LATERAL (SELECT t.decided_by, t.step, t.parent_count FROM payonce.generation_task t
+	    LATERAL (SELECT t.decided_by, t.step FROM payonce.generation_task t
 		 WHERE t.id = a.id AND t.lease_token = a.token
 		   FOR NO KEY UPDATE SKIP LOCKED) leased
 	LOOP
@@ -60,7 +60,6 @@ BEGIN
 		has_callback := has_callback OR c.callback IS NOT NULL;
 		has_missing_fee := has_missing_fee OR c.missing_fee IS NOT NULL;
 		has_adopted := has_adopted OR v_row.decided_by IS NOT NULL;
-		has_parents := has_parents OR v_row.parent_count > 0;
 		IF v_row.step IS NOT NULL AND c.op IN ('mark', 'release') THEN
 			steps := steps || c.id;
 		END IF;
@@ -114,10 +113,6 @@ BEGIN
 	END IF;
 	IF 'fail' = ANY (v_ops) THEN
 		v_changes := payonce.judge_failures(v_changes);
-		v_ops := ARRAY(SELECT c.op FROM unnest(v_changes) c);
-	END IF;
-	IF 'done' = ANY (v_ops) AND v_list.has_parents THEN
-		v_changes := payonce.fail_with_wrong_parent(v_changes, v_host);
 		v_ops := ARRAY(SELECT c.op FROM unnest(v_changes) c);
 	END IF;
 	-- A replaced step loses its mark, and is withdrawn once its host has released it.

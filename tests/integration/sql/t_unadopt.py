@@ -145,7 +145,7 @@ class TakingBack(Case):
         for name in "picture", "film", "cut":
             shown = api("getTask", made[name]["id"])["body"]
             self.assertEqual([shown[member] for member in ("status", "files", "output")], ["FAILED", [], None])
-            self.assertEqual(api("getFile", made[name]["id"])["state"], "P0002")
+            self.assertEqual(api("getFile", made[name]["id"], file=0)["state"], "P0002")
         resolve(self.take_back(), "adopt", "of ann")
         self.assertEqual(
             (work(), self.states()["song"], events("job.ended")[-1]["status"]), ([], "SUCCEEDED", "FAILED")
@@ -164,6 +164,53 @@ class TakingBack(Case):
             write(task, "done", result=json.dumps({"output": "made"}))
         self.assertEqual([self.states()[name] for name in ("film", "song", "cut")], ["FAILED", "SUCCEEDED", "CANCELED"])
         self.assertIsNone(api("getTask", self.tasks()["film"]["id"])["body"]["output"])
+
+    def test_so_does_one_that_parks_or_fails_with_a_result(self):
+        def shown(task):
+            return api("getTask", task["id"])["body"]["output"], api("getFile", task["id"], file=0)["state"]
+
+        made = json.dumps({"output": "made", "artifacts": [{"path": "/state/artifacts/2.1/0.png"}]})
+        for op in "park", "fail":
+            with self.subTest(op):
+                lose()
+                self.adopt_wrongly()
+                self.succeed()
+                film, song = sorted([send(), send()], key=lambda task: row(task["id"])["step"])
+                self.take_back()
+                for task in film, song:
+                    write(task, "result", result=made)
+                    write(task, op, reason="store_refused" if op == "park" else "no_media")
+                self.assertEqual([shown(film), shown(song)], [(None, "P0002"), ("made", None)])
+                if op == "park":
+                    self.assertRaisesRegex(Refused, "taken back", resolve, film["id"], "succeeded")
+                    resolve(film["id"], "failed")
+                    resolve(song["id"], "succeeded")
+                self.assertEqual([shown(film), shown(song)], [(None, "P0002"), ("made", None)])
+
+    def test_so_does_a_row_of_a_vendor_batch(self):
+        def report(op, **members):
+            change = {"op": op, "id": carrier["id"], "token": carrier["lease_token"]} | members
+            self.assertTrue(db.rows("SELECT FROM payonce.write_carriers('a', %s)", json.dumps([change])))
+
+        self.adopt_wrongly()
+        self.succeed()
+        rows = [self.tasks()[name]["id"] for name in ("film", "song")]
+        self.addCleanup(db.execute, "DELETE FROM payonce.batch_queue")
+        db.execute("INSERT INTO payonce.batch_queue VALUES ('clip', 'p', true, 10, 1000, 10, 0, 600)")
+        db.execute("UPDATE payonce.host SET kinds = %s", {"clip": 1})
+        db.execute(
+            "SELECT payonce.load_carrier('a', json_populate_record(NULL::payonce.vendor_batch, %s), 'p', 'm', now())",
+            {"kind": "clip", "own_id": "0" * 36, "tasks": rows, "refusals": 0},
+        )
+        (carrier,) = db.rows("SELECT * FROM test.claim('a', '{clip-vendor-batch}', '{p}', '{m}', '{1}', 3600, true)")
+        report("mark")
+        report("record", request_id="batch", deadline_s=60)
+        self.take_back()
+        lines = [{"n": n, "status": "SUCCEEDED", "result": {"output": "made"}, "cost": 0.5} for n in (1, 2)]
+        report("result", result=json.dumps({"lines": lines}))
+        ends = [[api("getTask", task)["body"][name] for name in ("status", "output", "cost_actual")] for task in rows]
+        self.assertEqual(ends, [["FAILED", None, 0.5], ["SUCCEEDED", "made", 0.5]])
+        self.assertEqual(self.states()["cut"], "CANCELED")
 
     def test_a_standing_decision_sends_nothing(self):
         self.adopt_wrongly()

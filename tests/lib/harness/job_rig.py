@@ -54,9 +54,9 @@ def order(job, key="film"):
     return int(db.execute("SELECT payonce.enqueue_job(%s, %s, 'ann')", job, key))
 
 
-def api(operation, job=None, body=None, client="shop", key="film", began=None, default_customer=None):
-    query = "SELECT * FROM payonce.api_call(%s, %s, NULL, %s, NULL, '', %s, NULL, %s, %s, '{}', %s, false)"
-    return db.rows(query, operation, client, default_customer, job, body, key, began)[0]
+def api(operation, job=None, body=None, client="shop", key="film", began=None, default_customer=None, file=None):
+    query = "SELECT * FROM payonce.api_call(%s, %s, NULL, %s, NULL, '', %s, %s, %s, %s, '{}', %s, false)"
+    return db.rows(query, operation, client, default_customer, job, file, body, key, began)[0]
 
 
 def claim(expired=False):

@@ -54,31 +54,19 @@ LANGUAGE sql STABLE AS $$
 	      FROM payonce.generation_task p WHERE p.id = d.parent))
 $$;
 
--- Part of write(): a task that was in flight at that time fails once its result is there.
-CREATE OR REPLACE FUNCTION payonce.fail_with_wrong_parent(p_changes payonce.change[], p_host text)
-RETURNS payonce.change[] LANGUAGE plpgsql AS $$
-DECLARE
-	n	bigint;
-	c	payonce.change;
-	t	payonce.generation_task;
+-- Part of task_status_guard(): such a task, which was in flight or parked at that time, is
+-- ending with a result.  Returns its row without that.
+CREATE OR REPLACE FUNCTION payonce.without_wrong_result(t payonce.generation_task, p_actor text)
+RETURNS payonce.generation_task LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
 BEGIN
-	FOR n IN SELECT u.ordinality FROM unnest(p_changes) WITH ORDINALITY u
-	    WHERE u.op = 'done' AND payonce.has_wrong_parent(u.id)
-	LOOP
-		c := p_changes[n];
-		SELECT * INTO t FROM payonce.generation_task g WHERE g.id = c.id;
-		IF t.finished_at IS NULL THEN
-			t.result := coalesce(payonce.safe_jsonb(c.result), t.result);
-			PERFORM payonce.resolve_keep_attempt(t, 'taken_back', p_host, NULL, NULL, NULL);
-			UPDATE payonce.generation_task g SET result = NULL WHERE g.id = t.id;
-		END IF;
-		c.op := 'fail';
-		c.reason := 'taken_back';
-		c.detail := 'it was made from a result that was taken back';
-		c.result := NULL;
-		p_changes[n] := c;
-	END LOOP;
-	RETURN p_changes;
+	PERFORM payonce.resolve_keep_attempt(t, 'taken_back', p_actor, NULL, NULL, NULL);
+	t.status := 'FAILED';
+	t.reason := 'taken_back';
+	t.detail := 'it was made from a result that was taken back';
+	t.result := NULL;
+	RETURN t;
 END $$;
 
 -- Fails the locked task t, and takes its result from every reader.
