@@ -9,3 +9,5 @@ UPDATE payonce.past_attempt p SET entered_id = t.remote_request_id
    AND NOT EXISTS (SELECT FROM payonce.past_attempt o
 	WHERE o.task_id = p.task_id AND o.id > p.id
 	  AND o.remote_request_id IS DISTINCT FROM t.remote_request_id);
+
+DROP FUNCTION IF EXISTS payonce.lock_changes(json);
