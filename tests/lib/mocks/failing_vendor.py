@@ -105,6 +105,9 @@ class Requests(Handler):
         vendor, body = self.server, self.body()
         line = f"{self.command} {self.path}"
         step = next((name for name, pattern in STEPS.items() if re.match(pattern, line)), "unknown")
+        # The check that ends a hold also asks for the paid URL, without a key.
+        if step == "unknown" and not self.key() and re.match(STEPS["submit"], line.replace("GET ", "POST ", 1)):
+            step = "url-check"
         bad = vendor.admit(step, line, body)
         with vendor.lock:
             order = vendor.order_in(self.path + body.decode("latin-1") * (step == "poll"))
