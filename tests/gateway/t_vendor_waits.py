@@ -12,7 +12,7 @@ from harness import sandbox as v
 from harness.testcase import TestCase
 
 PAGE = 502, {"content-type": "text/html"}, "<html>bad gateway"
-KINDS = "foreign released restored mixed oversized downloads polls capped rejected".split()
+KINDS = "foreign released restored recollected mixed oversized downloads polls capped rejected".split()
 
 
 def kind(name, provider=""):
@@ -131,6 +131,13 @@ class LostResults(Case):
         order("restored", *["foreign"] * 4)
         v.wait(lambda: statuses("restored") == {"OUTCOME_UNKNOWN": 4})
         self.assertEqual(held("restored"), "")
+
+    def test_requests_whose_marks_a_restore_has_lost(self):
+        """Their marks are written from receipts, with the present time."""
+        v.sql("""WITH t AS (SELECT payonce.enqueue('recollected', '{"prompt": "foreign"}') FROM generate_series(1, 4))
+            INSERT INTO payonce.restored_mark SELECT t.enqueue, 1, now() FROM t""")
+        v.wait(lambda: statuses("recollected") == {"OUTCOME_UNKNOWN": 4} or held("recollected"))
+        self.assertEqual(held("recollected"), "")
 
     def test_oversized_results_count_once_for_each_customer(self):
         order("oversized", *["large"] * 5)

@@ -18,7 +18,8 @@ BEGIN
 	    -- Its files may have expired while payonce was stopped.
 	    WHEN t.result_at > payonce.collect_by(t) THEN NULL
 	    -- A restore brings back old requests, whose files say nothing about the next one's.
-	    WHEN t.submit_started_at < (SELECT i.noted_at FROM payonce.newest_incarnation i) THEN NULL
+	    WHEN payonce.has_restored_mark(t)
+		OR t.submit_started_at < (SELECT i.noted_at FROM payonce.newest_incarnation i) THEN NULL
 	    -- The order has asked for its result in the user's own bucket.
 	    WHEN v_cause = 'bucket' THEN NULL
 	    WHEN v_cause = 'too_large' OR t.reason = 'ended_with_nothing' THEN 'input'
