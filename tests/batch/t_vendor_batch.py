@@ -489,9 +489,9 @@ class Failovers(Case):
         self.assertEqual((self.statuses(), site.bills[self.rows[0]]), (["OUTCOME_UNKNOWN"], 1))
         site.host.payonce("resolve", self.tasks()[0]["id"], "failed", "--actor", "ann", "--note", "a test")
 
-    def test_host_of_the_second_batch_reports_late(self):
-        first, late = site.host, site.add_host("late")
-        self.addCleanup(late.payonce, "drain", "--retire")
+    def lose_batches_of_two_hosts(self):
+        """Returns the first carrier, and the host that has sent its expired rows and is down."""
+        first, late = site.host, site.add_host(f"late-{self.name}")
         late.wait_until_ready()
         late.kill()
         site.cluster.cut_replication()
@@ -505,10 +505,25 @@ class Failovers(Case):
         site.cluster.primary.kill()
         site.cluster.promote()
         first.start()
+        return carrier, late
+
+    def test_host_of_the_second_batch_is_waived(self):
+        carrier, late = self.lose_batches_of_two_hosts()
+        restored = "SELECT FROM payonce.vendor_batch WHERE carrier = %s"
+        processes.wait(lambda: site.db.try_rows(restored, carrier), "the first host's receipts")
+        site.host.payonce("waive", (late.dir / "state/host_id").read_text().strip(), "--note", "a test")
+        self.batch(status=1)
+        self.assertEqual(sorted(self.statuses()), ["OUTCOME_UNKNOWN"] * 2 + ["SUCCEEDED"] * 2)
+        self.assertEqual([site.bills[row] for row in self.rows], [1] * 4)
+        self.resolve("failed")
+
+    def test_host_of_the_second_batch_reports_late(self):
+        carrier, late = self.lose_batches_of_two_hosts()
+        self.addCleanup(late.payonce, "drain", "--retire")
         # The first host has read the expiry once the carrier has ended, or is claimed again.
         processes.wait(
             lambda: (
-                first.log.read_text().count(f"task={carrier}.1: polling continues") > 1
+                site.host.log.read_text().count(f"task={carrier}.1: polling continues") > 1
                 or site.db.try_rows(f"""SELECT FROM payonce.generation_task
                            WHERE id = {carrier} AND finished_at IS NOT NULL""")
             ),

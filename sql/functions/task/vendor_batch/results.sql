@@ -91,7 +91,7 @@ RETURNS boolean LANGUAGE plpgsql STABLE
 AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM payonce.generation_task c
-	    JOIN payonce.incarnation i ON i.noted_at > c.submit_started_at
+	    JOIN payonce.incarnation i ON i.noted_at > payonce.sent_at(c)
 	    JOIN payonce.host h ON h.waived_at > i.noted_at WHERE c.id = b.carrier);
 END $$;
 
