@@ -185,6 +185,13 @@ def decided(kind="claude", is_dropped=True, is_recorded=True):
     return history.add(11, "dropped", tag="tag1") if is_dropped else history
 
 
+def decided_in_lost_commits(at=11):
+    """The failover leaves task 1 parked, as it was before the decision."""
+    history = Forged().order(kind="claude").call(1, 32).charge(2, content="lost").failover("tag1")
+    history.add(3, "dropped", tag="tag1").add(at, "decision", task=1)
+    return history.row(status="OUTCOME_UNKNOWN", content=None, marked=2, parked=5).charge(12.5, task=9).row(9)
+
+
 def decided_on_retry(task=7):
     """Task 7 got the evidence of the lost task 1, was requeued, and was canceled because its caller left."""
     history = Forged().order(kind="claude").call(10, 42).charge(content="lost").failover()
@@ -458,6 +465,10 @@ CASES = [
     ("paid-twice", decided().charge(40)),
     ("paid-twice", decided().drop(event="row", tag="tag1").row(status="OUTCOME_UNKNOWN", parked=20)),
     ("paid-twice", decided().call(12, 13, content="tag1 lost")),
+    ("", decided_in_lost_commits()),
+    ("paid-twice", decided_in_lost_commits(at=4)),
+    ("paid-twice", decided_in_lost_commits().drop(event="decision")),
+    ("paid-twice", decided_in_lost_commits().charge(31, task=10)),
     ("", decided_on_retry()),
     ("paid-twice-after-loss", decided_on_retry(task=8)),
     ("paid-twice-after-loss", decided_on_retry().drop(event="decision")),

@@ -181,6 +181,14 @@ class Books:
             )
         )
 
+    def lacks_decision(self, row, tag, until):
+        """Whether a parked row is from a copy that was made before the audit saw its task's decision."""
+        return any(
+            decision["task"] == row["id"] and row["parked"] < f["began"] < decision["at"] < min(f["failed"], until)
+            for decision in self.of("decision", tag)
+            for f in self.faults("failover")
+        )
+
     def is_decided(self, first, second, count):
         """Whether unknown { } bought the order again, for this time of so many."""
         if self.orders[first["tag"]]["kind"] not in self.run.get("decided", []):
@@ -190,6 +198,7 @@ class Books:
             row["status"] == "OUTCOME_UNKNOWN"
             and row["id"] == first["task"]
             and (row["parked"] or math.inf) + self.lease < second["at"]
+            and not self.lacks_decision(row, first["tag"], second["at"])
             for row in self.rows[first["tag"]]
         ):
             return False
