@@ -6,6 +6,13 @@ const agent = proxy && new (await import("https-proxy-agent")).HttpsProxyAgent(p
 if (proxy) {
   const undici = await import("undici");
   undici.setGlobalDispatcher(new undici.ProxyAgent(proxy));
+  // Node 26 drops a new socket that has unread bytes.  On loopback, those can be the vendor's TLS handshake.
+  const connect = agent.connect.bind(agent);
+  agent.connect = async (...args) => {
+    const socket = await connect(...args);
+    socket._handle.hasPendingRead = () => false;
+    return socket;
+  };
 }
 
 async function text(pieces) {
