@@ -511,7 +511,7 @@ class Failovers(Case):
         carrier, late = self.lose_batches_of_two_hosts()
         restored = "SELECT FROM payonce.vendor_batch WHERE carrier = %s"
         processes.wait(lambda: site.db.try_rows(restored, carrier), "the first host's receipts")
-        site.host.payonce("waive", (late.dir / "state/host_id").read_text().strip(), "--note", "a test")
+        site.host.payonce("waive", late.id(), "--note", "a test")
         self.batch(status=1)
         self.assertEqual(sorted(self.statuses()), ["OUTCOME_UNKNOWN"] * 2 + ["SUCCEEDED"] * 2)
         self.assertEqual([site.bills[row] for row in self.rows], [1] * 4)
