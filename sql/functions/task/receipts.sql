@@ -21,7 +21,7 @@ $$;
 --               marked RUNNING or parked without an id -> mark cleared, PENDING
 --               If a failover loses such a try, the same attempt is sent again.
 --               So a receipt clears only the mark that its own lease token won.
---   sent        nothing by itself
+--   sent        nothing by itself; at risk, if the row has ended without it
 -- A row that knows less than its receipt is brought there first (recollect).
 -- Verdicts: applied; known; noted (nothing to do for a request that may have
 -- left); superseded; forgotten: the row was told of that request before, and
@@ -71,8 +71,11 @@ BEGIN
 		    ON p.id = a.id AND p.purged_at IS NOT NULL),
 	won AS MATERIALIZED (
 		SELECT a.*, t.attempt AS row_attempt, t.status AS was,
-		    t.remote_request_id AS row_request_id,
-		    payonce.has_failed_unsent(t) AS has_failed_unsent,
+		    -- The row's own cost does not cover the receipt's request.
+		    (a.attempt > t.attempt OR a.attempt = t.attempt
+			AND (t.status = 'CANCELED' AND t.submit_started_at IS NULL
+			 OR payonce.has_failed_unsent(t)
+			 OR t.remote_request_id <> a.request_id)) AS is_uncounted,
 		    t.provider, t.model, t.own_id, t.idempotency_key,
 		    t.idempotency_expires_at, t.lookup_until,
 		    t.submit_started_at, t.cost_estimated,
@@ -195,22 +198,25 @@ BEGIN
 		  FROM won w WHERE w.act = 'restore_id' AND t.id = w.id
 		RETURNING t.id, w.attempt, w.was, t.status, w.class, w.detail,
 		    w.request_id),
-	-- a later one that this row cannot go to any more
+	-- The row cannot take this request any more, but budgets must count it.
 	lost AS (
 		INSERT INTO payonce.past_attempt (task_id, attempt, status,
 		    reason, detail, provider, model, remote_request_id,
-		    poll_url, result_url, cancel_url, cost_actual, currency,
-		    result, action, superseded_by)
+		    poll_url, result_url, cancel_url, cost_estimated, cost_actual,
+		    currency, result, action, superseded_by)
 		SELECT w.id, w.attempt, 'SUBMITTED', w.reason, w.detail,
 		    w.provider, w.model, w.request_id, w.poll_url,
-		    w.result_url, w.cancel_url, w.cost, w.currency, w.result,
-		    'receipt', p_host
+		    w.result_url, w.cancel_url, e.cost, w.cost,
+		    coalesce(w.currency, e.currency), w.result, 'receipt', p_host
 		  FROM won w
-		 WHERE w.act = 'superseded'
-		   AND w.class IN ('submitted', 'result')
-		   AND (w.attempt > w.row_attempt OR (w.attempt = w.row_attempt
-		    AND (w.was = 'CANCELED' OR w.has_failed_unsent
-		     OR w.row_request_id <> w.request_id)))
+		  LEFT JOIN LATERAL (SELECT b.cost, b.currency
+			  FROM payonce.generation_task t,
+			       payonce.base_estimate(t.kind, nullif(t.input, '{}'), t.model) b
+			 WHERE t.id = w.id AND w.is_uncounted AND w.cost IS NULL
+			OFFSET 0) e ON true
+		 WHERE (w.class = 'sent' AND w.is_uncounted
+		    OR w.class IN ('submitted', 'result') AND w.act = 'superseded'
+		   AND (w.is_uncounted OR w.attempt = w.row_attempt AND w.was = 'CANCELED'))
 		   AND NOT EXISTS (SELECT 1 FROM payonce.past_attempt p
 			WHERE p.task_id = w.id AND p.attempt = w.attempt)),
 	upd AS (

@@ -366,15 +366,18 @@ class LostCommits(Case):
         self.assertEqual((bought(), status(job)), (["film"], "SUCCEEDED"))
 
     def test_a_late_receipt_of_an_expired_step_stops_the_fallback(self):
-        job = order()
-        (picture,) = claim()
-        write(picture, "release", reason="stopping")
-        expire()
-        replay(picture)
-        (spare,) = claim()
-        self.assertRaises(AssertionError, write, spare, "mark", cost=1, currency="USD")
-        write(spare, "release", reason="mark_lost")
-        self.assertEqual(ends(job)["spare"], "not_tried")
+        for says in "submitted", "sent":
+            with self.subTest(says=says):
+                lose()
+                job = order()
+                (picture,) = claim()
+                write(picture, "release", reason="stopping")
+                expire()
+                replay(picture, says=says)
+                (spare,) = claim()
+                self.assertRaises(AssertionError, write, spare, "mark", cost=1, currency="USD")
+                write(spare, "release", reason="mark_lost")
+                self.assertEqual(ends(job)["spare"], "not_tried")
 
     def test_nothing_expires_behind_the_barrier(self):
         job = order()

@@ -82,13 +82,14 @@ def work(count=None):
     return receipts
 
 
-def replay(*receipts):
+def replay(*receipts, says="submitted", attempt=1, cost=None):
     for receipt in receipts:
+        request_id = f"request {receipt['id']}" if says in ("submitted", "result") else None
         db.execute(
-            """SELECT payonce.replay_receipts('a', ARRAY[%s::bigint], '{1}', '{submitted}', ARRAY[%s], NULL, NULL, NULL,
-            NULL, NULL, NULL, NULL, NULL, '{60}', ARRAY[%s::bigint], ARRAY[%s::bigint], ARRAY[%s], NULL)""",
-            receipt["id"],
-            f"request {receipt['id']}",
+            """SELECT payonce.replay_receipts('a', ARRAY[%s::bigint], ARRAY[%s::int], ARRAY[%s], ARRAY[%s::text], NULL,
+            NULL, NULL, NULL, ARRAY[%s::text], ARRAY[%s::text], NULL, NULL, '{60}', ARRAY[%s::bigint],
+            ARRAY[%s::bigint], ARRAY[%s], NULL)""",
+            *(receipt["id"], attempt, says, request_id, cost, cost and "USD"),
             *(receipt[name] for name in ("created_us", "lease_token", "order_json")),
         )
 

@@ -458,6 +458,16 @@ BEGIN
 		UPDATE payonce.generation_task t SET own_id = r.o->>'own_id'
 		 WHERE t.id = r.id AND t.own_id IS NULL AND r.o ? 'own_id';
 	END LOOP;
+	-- The same holds for a request that its row could not take, which has no mark.
+	UPDATE payonce.past_attempt p
+	   SET provider = a.json::jsonb->>'provider', model = a.json::jsonb->>'model'
+	  FROM unnest(p_ids, p_attempts, p_created, p_classes, p_orders)
+		AS a(id, attempt, us, class, json)
+	 WHERE p.task_id = a.id AND p.attempt = a.attempt
+	   AND p.action = 'receipt' AND p.submit_started_at IS NULL
+	   AND a.class IN ('submitted', 'result', 'sent') AND a.json LIKE '%"provider"%'
+	   AND EXISTS (SELECT FROM payonce.generation_task t
+		WHERE t.id = p.task_id AND payonce.is_task_of(t.created_at, a.us));
 END $$;
 
 -- apply_receipts() for receipts that carry their orders.  The class 'sending'
