@@ -234,9 +234,16 @@ class Reasons(unittest.TestCase):
     def test_a_moved_price_source_is_noticed(self):
         module = top / "node_modules/@pydantic/genai-prices/index.js"
         module.parent.mkdir(parents=True)
-        for version, status in ("v2", 0), ("v3", 1):
-            url = f"https://raw.githubusercontent.com/pydantic/genai-prices/main/prices/new_data/{version}/data.json"
+        repository, service = "https://raw.githubusercontent.com/pydantic/genai-prices/main/", "https://prices.example"
+        ours, newer = "prices/new_data/v2/data.json", "prices/new_data/v3/data.json"
+        for url, served, status in [
+            (repository + ours, ours, 0),
+            (repository + newer, ours, 1),
+            (service, ours, 0),
+            (service, newer, 1),
+        ]:
             module.write_text(f"exports.REMOTE_DATA_JSON_URL = '{url}';")
+            module.with_name("README.md").write_text(f"`{service}` always\nserves the live file `{served}`.")
             words = [SOURCES / ".ci/price-source", top / "node_modules"]
             done = subprocess.run(words, capture_output=True, text=True, check=False)
             self.assertEqual((done.returncode, url in done.stderr), (status, bool(status)))
