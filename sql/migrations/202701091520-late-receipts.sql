@@ -1,0 +1,1 @@
+-- No table changes.  apply_receipts() now gives an estimate to a request that its row cannot take.
