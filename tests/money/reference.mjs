@@ -25,6 +25,8 @@ function price({ url, format, model, usage, tier, text }, timestamp) {
   const provider = findProvider({ providerApiUrl: url })
   if (!provider) return {}
   const priceContext = tier === 'batch' ? { processing: tier } : { service_tier: tier }
+  // These were recorded before the Gemini API began to serve them with other models.
+  if (/^gemini-2\.5-(pro|flash)/.test(model)) timestamp = new Date('2026-11-30')
   const options = { providerId: provider.id, priceContext, timestamp }
   const usd = (counts, name) => calcPrice(counts, name, options)?.total_price
   const read = (u) =>
@@ -38,6 +40,7 @@ function price({ url, format, model, usage, tier, text }, timestamp) {
   const counts = { ...read(usage), ...(format[1] === 'responses' && toolCalls(text)) }
   if (groundings(text, model)) counts.web_searches = groundings(text, model)
   if (usage.num_cached_tokens) counts.cache_read_tokens = usage.num_cached_tokens
+  if (usage.prompt_audio_seconds) counts.audio_seconds = usage.prompt_audio_seconds
   // Anthropic's totals cover the iterations of type "message" only.
   const others = (usage.iterations ?? []).filter((i) => i.type !== 'message')
   const full = others.reduce((sum, i) => sum + usd(read(i), i.model ?? model), usd(counts, model))

@@ -29,7 +29,7 @@ APIS = [
 REFERENCE = pathlib.Path("tests/money/reference")
 LIST = pathlib.Path(__file__).resolve().parents[2] / "etc/prices.txt"
 HOSTS = re.findall(r"(?m)^vendor (\S+) .*host=(\S+)", LIST.read_text())
-STALE = "mistral-small-latest", "mistral-large-latest"
+STALE = ("mistral-large-latest",)
 # Two responses were recorded before xAI retired this model, whose name now has the rates of Grok 4.3.
 FORMER = {"x-ai": "rates = 'model grok-4-fast-reasoning\n in=0.2/M cached=0.05/M out=0.5/M'"}
 # Tools that may have no price.
