@@ -224,9 +224,20 @@ def read_rows(site, dead_id, with_ended):
     return rows
 
 
+def is_about_to_resend(site):
+    """Whether unknown { } may requeue a parked task while the final rows are read."""
+    return site.has_pairs and site.db.ask("""SELECT FROM payonce.generation_task WHERE status = 'OUTCOME_UNKNOWN'
+        AND (send_until > now() + interval '5 seconds') IS NOT TRUE AND payonce.awaits_resend(id)""")
+
+
 def is_finished(site, traffic, dead_id):
     waiting = traffic.waiting()
+    # Asked on both sides, since a task may be requeued after its row is read, or be parked before.
+    if is_about_to_resend(site):
+        return False
     rows = [row for row in read_rows(site, dead_id, with_ended=False) if row["is_open"]]
+    if is_about_to_resend(site):
+        return False
     stranded = {row["tag"] for row in rows} | {row["id"] for row in rows}
     return all(row["is_stranded"] for row in rows) and all(
         stranded & {*order.tags, *order.tasks.values()} for order in waiting
