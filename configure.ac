@@ -70,7 +70,7 @@ AC_DEFUN([PAYONCE_HARDENING], [
 ])
 
 AC_PREREQ([2.69])
-AC_INIT([payonce], [0.16.0])
+AC_INIT([payonce], [0.17.0])
 AC_CONFIG_SRCDIR([common/task/task.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_REQUIRE_AUX_FILE([test-driver])

@@ -4,7 +4,7 @@
 set -u
 srcdir=${srcdir:-.}
 [ -n "${PAYONCE_TEST_PG:-}" ] || exec "$srcdir/tests/lib/with-pg" sh "$0"
-release=5b32a366
+release=76441298
 # shellcheck source=tests/upgrade/scenario.sh
 . "$srcdir/tests/upgrade/scenario.sh"
 
@@ -47,7 +47,7 @@ for _ in 1 2; do
 	wait_for 30 has_renewed
 	ask migrate >"$top/out" 2>&1
 	is 'the status of migrate beside a live host' $? 1
-	says "running on $(hostname) (version 0.15.0, pid $pid)"
+	says "running on $(hostname) (version 0.16.0, pid $pid)"
 	says 'nothing was changed'
 done
 dump app -s >"$top/after"

@@ -134,7 +134,7 @@ upgrade()
 	down
 }
 
-[ $# -gt 0 ] || set -- 5b32a366
+[ $# -gt 0 ] || set -- 76441298
 for release; do
 	upgrade "$release"
 done

@@ -41,7 +41,7 @@ SELECT i.* FROM payonce.incarnation i ORDER BY i.n DESC LIMIT 1;
 -- puts its own number here.
 CREATE OR REPLACE FUNCTION payonce.serves_from() RETURNS int LANGUAGE sql IMMUTABLE
     SET search_path = pg_catalog, pg_temp SET jit = off
-AS 'SELECT 145';
+AS 'SELECT 162';
 
 -- What a supervisor must know of the server before it claims.  problem says
 -- what to change; NULL: nothing.

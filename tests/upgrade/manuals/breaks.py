@@ -16,7 +16,7 @@ class Break(typing.NamedTuple):
 
 BREAKS = []
 # A pattern for each effect that differs on purpose in an example that still works, with words of its upgrade step.
-EFFECTS = {r": json \.takes_clock$": "Upgrade the command together with the service"}
+EFFECTS = {}
 
 
 class Outdated(Exception):

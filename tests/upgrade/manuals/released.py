@@ -7,7 +7,7 @@ import subprocess
 import textwrap
 import typing
 
-RELEASE = "5b32a366"
+RELEASE = "76441298"
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MARKDOWN = re.compile(r"(?ms)^ *```[^\n]*\n(.*?)^ *```|(?<=\n\n)((?: {4}[^\n]*\n|\n(?= {4}))+)")
 ROFF = re.compile(r"(?ms)^\.(?:EX|nf)\n(.*?)^\.(?:EE|fi)")

@@ -1,0 +1,1 @@
+-- The functions of this version no longer serve the programs of 0.16.0.
