@@ -217,6 +217,10 @@ BEGIN
 	    v_text, add_task.input_json, add_task.model, add_task.dedupe_key,
 	    add_task.customer, add_task.priority, v_at);
 	IF cardinality(add_task.after) > 0 THEN
+		-- pair_steps() has done this for a step, whose key covers its parents.
+		IF add_task.step IS NULL THEN
+			after := payonce.with_fallbacks(add_task.after);
+		END IF;
 		SELECT array_agg(DISTINCT a.id) INTO v_parents
 		  FROM unnest(add_task.after) AS a(id);
 		SELECT min(t.id) FILTER (WHERE t.status IN ('FAILED',

@@ -390,6 +390,61 @@ class LostCommits(Case):
         self.assertEqual(ends(job)["picture"], "expired")
 
 
+class TasksAfterAPair(Case):
+    STEPS = {"picture": PICTURE, "spare": SPARE | {"start_within": 30}}
+
+    def follow(self, parent, how="createTask"):
+        if how == "enqueue":
+            return int(db.execute("SELECT payonce.enqueue('clip', '{}', after => ARRAY[%s::bigint])", parent))
+        return api(how, body={"kind": "clip", "input": {}, "after": [parent]}, key=f"after {parent}")["body"]["id"]
+
+    def state(self, task):
+        return db.execute("SELECT concat_ws(' ', status, reason) FROM payonce.generation_task WHERE id = %s", task)
+
+    def test_it_is_canceled_if_both_fail(self):
+        for how, expiries in itertools.product(("createTask", "enqueue"), range(3)):
+            with self.subTest(how, expiries_before_its_order=expiries):
+                lose()
+                first = tasks(order({"steps": self.STEPS}))["picture"]["id"]
+                for _ in range(expiries):
+                    expire()
+                task = self.follow(first, how)
+                for _ in range(2 - expiries):
+                    self.assertEqual(self.state(task), "WAITING")
+                    expire()
+                self.assertEqual((work(), self.state(task)), ([], "CANCELED parent_failed"))
+
+    def test_it_is_bought_once_either_has_succeeded(self):
+        for step in self.STEPS:
+            with self.subTest(step):
+                lose()
+                steps = tasks(order({"steps": self.STEPS}))
+                task = self.follow(steps["picture"]["id"])
+                if step == "spare":
+                    expire()
+                self.assertEqual([receipt["id"] for receipt in work()], [steps[step]["id"], task])
+
+    def test_a_retry_of_the_pair_takes_it_along(self):
+        first = tasks(order({"steps": self.STEPS}))["picture"]["id"]
+        self.follow(first)
+        expire()
+        expire()
+        api("retryTask", first, key=None)
+        # The old number stands for the pair that has failed.
+        late = self.follow(first, "enqueue")
+        self.assertEqual((len(work()), self.state(late)), (2, "CANCELED parent_failed"))
+
+    def test_it_goes_on_without_an_optional_step_or_pair(self):
+        optional = {"picture": PICTURE | {"optional": True}}
+        for steps in optional, self.STEPS | optional:
+            with self.subTest(list(steps)):
+                lose()
+                task = self.follow(tasks(order({"steps": steps}))["picture"]["id"])
+                expire()
+                expire()
+                self.assertEqual([receipt["id"] for receipt in work()], [task])
+
+
 class Decisions(Case):
     def test_a_requeue_restarts_the_deadline_and_reaches_the_fallback(self):
         job = order()

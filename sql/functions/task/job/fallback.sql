@@ -105,6 +105,28 @@ BEGIN
 	RETURN v_partner;
 END $$;
 
+-- These tasks, each followed by its fallback if it has one.  A step that was retried or replaced
+-- is no longer in its job's list, but its fallback still depends on it.
+CREATE OR REPLACE FUNCTION payonce.with_fallbacks(p_ids bigint[]) RETURNS bigint[]
+LANGUAGE plpgsql STABLE
+    SET enable_seqscan = off
+AS $$
+DECLARE
+	v_ids		bigint[] := ARRAY[]::bigint[];
+	v_id		bigint;
+	v_fallback	bigint;
+BEGIN
+	FOREACH v_id IN ARRAY p_ids LOOP
+		SELECT coalesce((payonce.partner_of(t)).id, (SELECT max(d.child) FROM payonce.task_dep d
+			WHERE d.parent = t.id AND t.step = (
+			    SELECT o.fallback_for FROM payonce.generation_task o WHERE o.id = d.child)))
+		  INTO v_fallback FROM payonce.generation_task t
+		 WHERE t.id = v_id AND (t.start_within_s IS NOT NULL AND t.fallback_for IS NULL) IS TRUE;
+		v_ids := v_ids || v_id || array_remove(ARRAY[v_fallback], NULL);
+	END LOOP;
+	RETURN v_ids;
+END $$;
+
 -- The fallback that was sent in place of the failed step t, or else t.  Its job may no longer
 -- list either.
 CREATE OR REPLACE FUNCTION payonce.sent_for(t payonce.generation_task)
