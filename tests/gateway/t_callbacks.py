@@ -22,7 +22,8 @@ def submit(name, respond=lambda _: LOST, **given):
         return respond(job)
 
     callback_vendors.serve(accept)
-    task = v.sql(f"SELECT payonce.enqueue('{name}', '{json.dumps(given | {'prompt': 'x'})}')")
+    order = {"kind": name, "input": given | {"prompt": "x"}}
+    task = api("createTask", body=order, key="gen_random_uuid()::text")["body"]["id"]
     return task, jobs.get(timeout=120)
 
 
@@ -35,6 +36,22 @@ def settled(task):
 
 def post(path, body, headers):
     return gateway.call(path, body, headers).status
+
+
+def api(operation, task="NULL", body=None, key="NULL"):
+    given = f"'{json.dumps(body)}'" if body else "NULL"
+    query = f"""SELECT to_json(r) FROM payonce.api_call('{operation}', 'app', NULL, NULL, NULL, '', {task}, NULL,
+        {given}, {key}, '{{}}', NULL, false) r"""
+    return json.loads(v.sql(query))
+
+
+def hang_up(_):
+    raise ConnectionError
+
+
+def set_usual_duration(name, ms):
+    v.sql(f"""INSERT INTO payonce.duration (kind, model, last_ms, usual_ms) VALUES ('{name}', 'm', '{{}}', {ms})
+        ON CONFLICT (kind, model) DO UPDATE SET usual_ms = {ms}""")
 
 
 class Waiting:
@@ -67,6 +84,66 @@ class Waiting:
     def finish(self):
         self.replies[self.job.id] = None
         self.call_back_until(lambda: self.status() == "SUCCEEDED")
+
+
+class Awaited(TestCase):
+    """Nothing is bought again while the callback of a lost response is due."""
+
+    def tearDown(self):
+        self.assertTrue(jobs.empty(), "charged twice")
+
+    def lose(self, name, respond=hang_up):
+        set_usual_duration(name, 3600_000)
+        task, job = submit(name, respond)
+        self.assertEqual(settled(task), "OUTCOME_UNKNOWN|")
+        callback_vendors.serve(lambda request: jobs.put(again := callback_vendors.Job(request)) or again.response())
+        return task, job
+
+    def press(self, task):
+        return api("resolveTask", task, {"action": "requeue", "attempt": 1, "actor": "ann"})["state"]
+
+    def wait_s(self, task):
+        return float(
+            v.sql(f"""SELECT extract(epoch FROM '{api("getTask", task)["body"]["requeue_at"]}' - submit_started_at)
+            FROM payonce.generation_task WHERE id = {task}""")
+        )
+
+    def assert_bought_again(self, task):
+        again = jobs.get(timeout=120)
+        self.assertEqual(settled(task), "SUCCEEDED|" + again.id)
+
+    def test_the_button_waits_for_the_callback(self):
+        task, job = self.lose("button")
+        self.assertEqual((self.press(task), self.wait_s(task)), ("PO409", 7200))
+        v.sql("DELETE FROM payonce.duration WHERE kind = 'button'")
+        self.assertEqual(self.wait_s(task), 60)
+        self.assertEqual(post(*job.callback()), 200)
+        self.assertEqual(settled(task), "SUCCEEDED|" + job.id)
+
+    def test_the_button_works_once_the_callback_is_overdue(self):
+        task, _ = self.lose("button")
+        set_usual_duration("button", 0)
+        self.assertIsNone(self.press(task))
+        self.assert_bought_again(task)
+
+    def test_the_button_works_at_once_after_a_503_or_without_callbacks(self):
+        for name, respond in ("button", lambda _: (503, {}, "Unavailable")), ("global", hang_up):
+            task, _ = self.lose(name, respond)
+            self.assertIsNone(self.press(task))
+            self.assert_bought_again(task)
+
+    def test_a_standing_decision_waits_for_the_callback(self):
+        task, job = self.lose("decided")
+        v.sql("UPDATE payonce.unannounced SET due_at = now(); SELECT payonce.resend_lost()")
+        self.assertEqual(v.sql(f"SELECT attempt FROM payonce.unannounced WHERE task_id = {task}"), "1")
+        self.assertEqual(post(*job.callback()), 200)
+        self.assertEqual(settled(task), "SUCCEEDED|" + job.id)
+
+    def test_a_standing_decision_requeues_once_the_callback_is_overdue(self):
+        task, _ = self.lose("decided")
+        set_usual_duration("decided", 0)
+        v.sql("SELECT payonce.resend_lost()")
+        self.assert_bought_again(task)
 
 
 class Callbacks(TestCase):
@@ -183,6 +260,8 @@ if __name__ == "__main__":
         callback_vendors.public(v.free_port()),
         *callback_vendors.kinds(),
         v.kind("hourly", "replicate", "/replicate", more='model = "a/b"  concurrency = 8').replace("= 0.05", "= 3600"),
+        v.kind("button", "bfl", "/bfl", more="model = m"),
+        v.kind("decided", "bfl", "/bfl", more='model = m  estimate = "0.03"  unknown { by = "ann" }'),
         v.kind("global", "bfl", "/bfl", EXCEPTED, "model = m"),
     )
     gateway = v.Gateway()

@@ -35,7 +35,7 @@ BEGIN
 	    OR EXISTS (SELECT FROM payonce.barrier b WHERE payonce.is_barred(t, b.max_task_id)) THEN
 		RETURN NULL;
 	END IF;
-	RETURN greatest(t.parked_at, t.send_until);
+	RETURN greatest(t.parked_at, t.send_until, payonce.callback_due_at(t));
 END $$;
 
 -- POST /tasks/ID/resolve.  The attempt names the decision, so a repeat changes nothing.

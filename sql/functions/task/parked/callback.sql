@@ -16,6 +16,20 @@ BEGIN
 	    ON CONFLICT DO NOTHING;
 END $$;
 
+-- Until when a callback is expected for the parked task t, so that a requeue would pay twice.
+-- NULL if its attempt has no callback, or if the provider has responded with an error.
+CREATE OR REPLACE FUNCTION payonce.callback_due_at(t payonce.generation_task) RETURNS timestamptz
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF starts_with(t.reason, 'http_') OR NOT EXISTS (SELECT FROM payonce.callback c
+	    WHERE c.task_id = t.id AND c.attempt = t.attempt) THEN
+		RETURN NULL;
+	END IF;
+	RETURN payonce.sent_at(t) + coalesce((SELECT d.usual_ms * interval '2 milliseconds'
+	    FROM payonce.duration d WHERE d.kind = t.kind AND d.model = coalesce(t.model, '')),
+	    interval '1 minute');
+END $$;
+
 CREATE OR REPLACE FUNCTION payonce.apply_callbacks(p_host text, p_ids bigint[])
 RETURNS void
 LANGUAGE plpgsql

@@ -218,7 +218,8 @@ CREATE OR REPLACE TRIGGER correct_resends
     EXECUTE FUNCTION payonce.correct_resends();
 
 -- Whether the decision will requeue a parked task without a caller or an
--- operator, at the latest when its request has timed out and a hold has ended.
+-- operator, at the latest when its request has timed out, its callback is overdue
+-- and a hold has ended.
 CREATE OR REPLACE FUNCTION payonce.awaits_resend(p_task bigint) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
@@ -271,6 +272,7 @@ BEGIN
 	LOOP
 		CONTINUE WHEN payonce.is_barred(t, payonce.barrier_floor());
 		CONTINUE WHEN payonce.looks_up_first(t) AND payonce.is_rechecking(t.id);
+		CONTINUE WHEN NOT p_has_caller AND payonce.callback_due_at(t) > clock_timestamp();
 		EXIT WHEN NOT payonce.lock_resends();
 		v_cost := payonce.resend_cost(t);
 		CONTINUE WHEN v_cost IS NULL;
@@ -330,6 +332,9 @@ BEGIN
 		DELETE FROM payonce.unannounced u
 		 WHERE (u.task_id, u.attempt) IN (SELECT s.task_id, s.attempt
 			FROM payonce.unannounced s WHERE s.due_at <= now()
+			 -- The decision still waits for a callback.
+			 AND (SELECT payonce.callback_due_at(g) > now()
+				FROM payonce.generation_task g WHERE g.id = s.task_id) IS NOT TRUE
 			FOR UPDATE SKIP LOCKED) RETURNING u.*)
 		SELECT g.* FROM due d JOIN payonce.generation_task g
 		    ON g.id = d.task_id AND g.attempt = d.attempt
