@@ -249,7 +249,8 @@ COMMENT ON TABLE payonce.function_set IS
     'The checksums of each version of the functions and views that has been installed, oldest '
     'first.';
 COMMENT ON TABLE payonce.client IS
-    'The name of each client for which a gateway has had a key.';
+    'Each client for which a gateway has had a key, with the kinds that it may order (NULL: all '
+    'paid ones), and whether it is gateway.owner.';
 
 -- Layer money/
 

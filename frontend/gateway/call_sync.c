@@ -5,12 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/jout.h"
 #include "common/log.h"
 #include "common/scope.h"
+#include "common/text.h"
 #include "frontend/gateway/call.h"
 #include "frontend/gateway/db_pipeline.h"
 
 enum { RENEW_MS = 250 };
+
+constexpr size_t CLIENTS_JSON_MAX = 256u << 20;
 
 static bool
 is_held(const struct call *c)
@@ -76,20 +80,32 @@ on_entered(void *arg, const PGresult *res)
 		g->lease_ms = db_i64(res, 0, "lease_ms", g->lease_ms);
 }
 
-/* A webhook with one of these names gets no other client's events. */
+/*
+ * The database decides by this what each client and its webhook may learn.  A
+ * sandbox's owner stands in for an application, and so learns no more than one.
+ */
 static void
 name_clients(struct gateway *g)
 {
-	SCOPED_BUF struct buf names = {
-		.max = (size_t)ACCOUNTS_MAX * (CLIENT_MAX + 1)
-	};
+	SCOPED_BUF struct buf json = { .max = CLIENTS_JSON_MAX };
 
-	for (size_t i = 0; i < g->clients.count; i++)
-		buf_printf(&names, "%s\n", g->clients.list[i].name);
-	if (buf_status(&names) != 0)
+	jout_array(&json, NULL);
+	for (size_t i = 0; i < g->clients.count; i++) {
+		const char *name = g->clients.list[i].name;
+		const struct conf_client *c = conf_find_client(g->conf, name);
+
+		jout_object(&json, NULL);
+		jout_string(&json, "name", name);
+		jout_string(&json, "kinds", c != NULL ? c->kinds : NULL);
+		jout_bool(&json, "is_owner", !g->is_sandbox &&
+		    text_is_same(name, g->conf->gateway.owner));
+		jout_end_object(&json);
+	}
+	jout_end_array(&json);
+	if (buf_status(&json) != 0)
 		fatalx("out of memory for the clients");
 	pipeline_add(g->pipeline, "SELECT payonce.note_clients($1)", 1,
-	    (const char *[]){ buf_text(&names) }, NULL, NULL, NULL);
+	    (const char *[]){ buf_text(&json) }, NULL, NULL, NULL);
 }
 
 /*

@@ -452,7 +452,8 @@ check_held(struct reply r)
 {
 	ck_assert_msg(r.status == 424 && strstr(r.text, "\"kind_held\"") !=
 	    NULL && strstr(r.text, "x-should-retry: false") != NULL &&
-	    strstr(r.text, "(operator: me: an outage)") != NULL &&
+	    strstr(r.text, "(operator: ") != NULL &&
+	    strstr(r.text, "an outage") == NULL &&
 	    strstr(r.text, "payonce release drawing") != NULL, "%s", r.text);
 }
 

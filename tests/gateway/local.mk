@@ -19,7 +19,7 @@ CI_TESTS += tests/gateway/t_callback_kills.py
 CI_TESTS += tests/gateway/t_hosts.py tests/gateway/t_reuse.py
 CI_TESTS += tests/gateway/t_spare_connections.py
 CI_TESTS += tests/gateway/t_outages.py tests/gateway/t_vendor_waits.py
-CI_TESTS += tests/gateway/t_webhook_clients.py
+CI_TESTS += tests/gateway/t_webhook_clients.py tests/gateway/t_client_leaks.py
 CI_TESTS += tests/gateway/t_refusals.py
 CI_TESTS += tests/gateway/t_providers.py tests/gateway/t_vendors.py
 CI_TESTS += tests/gateway/t_provider_files.py
@@ -107,4 +107,5 @@ EXTRA_DIST += \
 	tests/gateway/t_fairness.py \
 	tests/gateway/t_vendor_waits.py \
 	tests/gateway/t_webhook_clients.py \
+	tests/gateway/t_client_leaks.py \
 	tests/gateway/t_vendors.py

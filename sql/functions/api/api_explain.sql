@@ -87,9 +87,9 @@ BEGIN
 END $$;
 
 -- The detail of a task that a budget has stopped names that budget, and what it has left.
-CREATE OR REPLACE FUNCTION payonce.api_detail(t payonce.generation_task) RETURNS text
-LANGUAGE plpgsql IMMUTABLE AS $$
+CREATE OR REPLACE FUNCTION payonce.api_detail(c payonce.api_client, t payonce.generation_task)
+RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN CASE WHEN t.reason IN ('budget', 'reserved', 'blocked_by_budget',
-	    'blocked_without_price') THEN NULL ELSE t.detail END;
+	    'blocked_without_price') THEN NULL ELSE payonce.client_detail(c.name, t.reason, t.detail) END;
 END $$;

@@ -113,7 +113,7 @@ BEGIN
 	END IF;
 	RETURN jsonb_build_object('id', t.id, 'url', v_url, 'kind', t.kind,
 	    'model', t.model, 'status', t.status, 'reason', t.reason,
-	    'detail', CASE WHEN t.detail IS NOT NULL THEN payonce.api_detail(t) END,
+	    'detail', CASE WHEN t.detail IS NOT NULL THEN payonce.api_detail(c, t) END,
 	    'customer', t.customer, 'job_id', t.job_id,
 	    'step', t.step, 'progress', t.progress, 'retried_as', t.retried_as,
 	    'attempt', t.attempt, 'cause', v_cause, 'fallback_for', t.fallback_for,

@@ -8,14 +8,35 @@ BEGIN
 END $$;
 
 -- Each gateway names its clients whenever it connects.  A name outlasts its key, as its tasks do.
-CREATE OR REPLACE FUNCTION payonce.note_clients(p_names text) RETURNS void
+-- p_clients is an array of objects with the table's columns, in which kinds has blanks.
+CREATE OR REPLACE FUNCTION payonce.note_clients(p_clients json) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
-	INSERT INTO payonce.client
-	SELECT n FROM string_to_table(p_names, E'\n') n WHERE n <> '' ORDER BY n
-	    ON CONFLICT DO NOTHING;
+	INSERT INTO payonce.client AS c (name, kinds, is_owner)
+	SELECT DISTINCT n.name, string_to_array(btrim(n.kinds), ' '), n.is_owner
+	  FROM json_to_recordset(p_clients) n(name text, kinds text, is_owner boolean)
+	 ORDER BY n.name
+	    ON CONFLICT (name) DO UPDATE SET kinds = excluded.kinds, is_owner = excluded.is_owner
+	 WHERE c IS DISTINCT FROM excluded;
+END $$;
+
+-- Whether this client is gateway.owner, and so also the operator.
+CREATE OR REPLACE FUNCTION payonce.is_owner(p_client text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.client c WHERE c.name = p_client AND c.is_owner);
+END $$;
+
+-- A task's detail as its client may see it.  With these reasons it is an operator's note.
+CREATE OR REPLACE FUNCTION payonce.client_detail(p_client text, p_reason text, p_detail text)
+RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF p_reason IN ('resolved', 'taken_back', 'host_waived') AND NOT payonce.is_owner(p_client) THEN
+		RETURN NULL;
+	END IF;
+	RETURN p_detail;
 END $$;
 
 -- What stands before a client's key in a dedupe key, for the task API and for the vendors' APIs.

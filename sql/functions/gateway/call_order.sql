@@ -33,7 +33,7 @@ BEGIN
 END $$;
 
 -- Enqueues the task of a new call, unless its kind is held.
-CREATE OR REPLACE FUNCTION payonce.call_order(p_kind text, p_model text,
+CREATE OR REPLACE FUNCTION payonce.call_order(p_client text, p_kind text, p_model text,
     p_input jsonb, p_key text, p_customer text,
     p_is_checked boolean DEFAULT false, OUT task_id bigint)
 LANGUAGE plpgsql AS $$
@@ -47,7 +47,7 @@ BEGIN
 	IF NOT EXISTS (SELECT FROM payonce.kind_hold h WHERE h.kind = p_kind) THEN
 		RETURN;
 	END IF;
-	SELECT * INTO v_hold FROM payonce.call_hold(p_kind);
+	SELECT * INTO v_hold FROM payonce.call_hold(p_kind, p_client);
 	IF v_hold.reason IS NOT NULL
 	    AND NOT payonce.start_probe(p_kind, task_id) THEN
 		RAISE EXCEPTION 'payonce: %', v_hold.detail

@@ -106,7 +106,7 @@ BEGIN
 		    ELSE 'blocked_by_budget' END AS reason
 		  FROM payonce.call c
 		  JOIN payonce.generation_task t ON t.id = c.task_id
-		  LEFT JOIN LATERAL payonce.call_hold(t.kind) h
+		  LEFT JOIN LATERAL payonce.call_hold(t.kind, c.client) h
 		    ON h.reason IS NOT NULL AND NOT payonce.is_probe(t.id)
 		 WHERE c.id = ANY (p_calls) AND (t.status = 'PENDING') IS TRUE
 		   AND CASE WHEN h.reason IS NOT NULL OR t.reason = 'budget'
@@ -227,7 +227,8 @@ BEGIN
 		WHEN t.status = 'OUTCOME_UNKNOWN'
 		THEN payonce.parked_cause(payonce.task_without_input(t.id))
 		WHEN t.status <> 'PENDING' THEN t.reason END,
-	    t.detail, coalesce(t.result->'output', CASE t.status WHEN 'SUCCEEDED'
+	    CASE WHEN t.detail IS NOT NULL THEN payonce.client_detail(c.client, t.reason, t.detail) END,
+	    coalesce(t.result->'output', CASE t.status WHEN 'SUCCEEDED'
 		THEN t.result ELSE t.result->'error' END)::text,
 	    CASE WHEN jsonb_typeof(t.result->'http_status') = 'number'
 		THEN (t.result->>'http_status')::int END,

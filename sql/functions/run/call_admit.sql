@@ -57,7 +57,7 @@ BEGIN
 	v_input := p_input::jsonb;
 	v_is_large := EXISTS (SELECT FROM payonce.call_body b
 	    WHERE b.name = p_token);
-	task_id := payonce.call_order(p_kind, p_model, v_input, p_key,
+	task_id := payonce.call_order(p_client, p_kind, p_model, v_input, p_key,
 	    p_customer, v_is_large);
 	INSERT INTO payonce.call (task_id, client, fingerprint, gateway, token,
 	    is_detached, identity)

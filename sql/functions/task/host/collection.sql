@@ -82,7 +82,7 @@ AS $$
 BEGIN
 	RETURN QUERY SELECT t.id,
 	    ((t.job_id = ANY (s.jobs) OR t.id = ANY (s.tasks)) AND t.id <> ALL (s.served)) IS TRUE,
-	    t.status = 'PENDING' AND ((payonce.call_hold(t.kind)).reason IS NOT NULL
+	    t.status = 'PENDING' AND ((payonce.call_hold(t.kind, c.client)).reason IS NOT NULL
 		OR (NOT t.due AND (t.reason = 'budget'
 		    OR (t.reason = 'reserved' AND t.wait_cause = 'held'))) IS TRUE)
 	  FROM payonce.generation_task t JOIN payonce.call c ON c.task_id = t.id,

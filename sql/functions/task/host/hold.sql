@@ -54,12 +54,18 @@ BEGIN
 END $$;
 
 -- Why nothing of a kind is sent, for longer than a caller can wait; NULL: it is.
-CREATE OR REPLACE FUNCTION payonce.call_hold(p_kind text, OUT reason text, OUT detail text)
+-- The detail is for p_client.  A hold's own may be an operator's note, or a vendor's message
+-- about another client's request.
+CREATE OR REPLACE FUNCTION payonce.call_hold(p_kind text, p_client text, OUT reason text,
+    OUT detail text)
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	SELECT h.reason, h.detail INTO reason, detail FROM payonce.kind_hold h
 	 WHERE h.kind = p_kind AND coalesce(h.until_at > now(), true);
 	IF reason <> 'budget' THEN
+		IF NOT payonce.is_owner(p_client) THEN
+			detail := '`payonce status` shows why';
+		END IF;
 		detail := format('kind %s is held (%s). Nothing was sent that '
 		    'costs money. ', p_kind, concat_ws(': ', reason, detail))
 		    || CASE WHEN payonce.is_probed(reason) THEN 'Retry.'

@@ -3,28 +3,67 @@
 -- An event is an unpaid task of each kind that subscribes to it, enqueued by
 -- the transaction that causes it.
 
+-- Whether this client, or an order by SQL, has a task of this customer.
+CREATE OR REPLACE FUNCTION payonce.serves_customer(p_client text, p_customer text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	-- This is event_client() as a join, since a customer may have millions of tasks.
+	RETURN EXISTS (SELECT FROM payonce.generation_task t
+	    WHERE t.customer = p_customer
+	      AND NOT EXISTS (SELECT FROM payonce.api_task a
+		WHERE a.task_id = t.id AND a.client <> p_client)
+	      AND NOT EXISTS (SELECT FROM payonce.call a
+		WHERE a.task_id = t.id AND a.client <> p_client)
+	      AND coalesce(substring(t.dedupe_key FROM '^(?:api|http):([^:]+):'), p_client) = p_client);
+END $$;
+
+-- An event's data as the webhook of the client c gets it; NULL if the event is not its business.
+-- p_client has ordered the event's task or job.  A hold's detail may be an operator's note, or
+-- a vendor's message about any client's request.
+CREATE OR REPLACE FUNCTION payonce.client_event(c payonce.client, p_type text, p_data jsonb,
+    p_client text) RETURNS jsonb
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF p_type = 'budget.threshold' THEN
+		RETURN CASE WHEN payonce.serves_customer(c.name, p_data->>'customer') THEN p_data END;
+	ELSIF p_type = 'kind.held' THEN
+		RETURN (SELECT p_data || '{"detail": null}' FROM payonce.kind k
+		    WHERE k.kind = payonce.configured_kind(p_data->>'kind')
+		      AND coalesce(k.kind = ANY (c.kinds), k.provider IS NOT NULL));
+	END IF;
+	RETURN CASE WHEN coalesce(p_client, c.name) = c.name THEN p_data END;
+END $$;
+
 -- p_key, if not NULL, names an event that must not be recorded twice.
 -- p_text is the alert's sentence; without one there is no alert.
 -- p_client has ordered the event's subject, so another client's webhook does not get it.
 CREATE OR REPLACE FUNCTION payonce.emit(p_type text, p_data jsonb,
     p_text text, p_key text DEFAULT NULL, p_client text DEFAULT NULL) RETURNS void
 LANGUAGE plpgsql AS $$
+DECLARE
+	v_kind	text;
+	v_data	jsonb;
 BEGIN
-	PERFORM payonce.enqueue(k.kind, CASE WHEN k.kind = 'alert'
-		THEN p_data || jsonb_build_object('type', p_type, 'text', p_text)
-		ELSE jsonb_build_object('type', p_type, 'data', p_data,
-		    'timestamp', clock_timestamp()) END,
-	    dedupe_key => k.kind || ' ' || p_key)
+	FOR v_kind, v_data IN SELECT k.kind, CASE WHEN c.name IS NULL THEN p_data
+		ELSE payonce.client_event(c, p_type, p_data, p_client) END
 	   FROM payonce.kind k
+	   LEFT JOIN payonce.client c ON starts_with(k.kind, 'webhook-')
+	    AND c.name = substr(k.kind, length('webhook-') + 1)
 	  WHERE (p_type = ANY (k.events) OR (p_type = 'budget.threshold'
 		AND k.kind = 'alert' AND k.events IS NULL AND EXISTS (
 		SELECT FROM payonce.host h WHERE 'alert' = ANY (h.local_kinds))))
 	    AND (k.kind <> 'alert' OR p_text IS NOT NULL)
-	    AND NOT EXISTS (SELECT FROM payonce.client c WHERE starts_with(k.kind, 'webhook-')
-		AND c.name = substr(k.kind, length('webhook-') + 1) AND c.name <> p_client)
 	    AND (p_key IS NULL OR NOT EXISTS (
 		SELECT FROM payonce.generation_task t
-		 WHERE t.dedupe_key = k.kind || ' ' || p_key));
+		 WHERE t.dedupe_key = k.kind || ' ' || p_key))
+	LOOP
+		CONTINUE WHEN v_data IS NULL;
+		PERFORM payonce.enqueue(v_kind, CASE WHEN v_kind = 'alert'
+			THEN v_data || jsonb_build_object('type', p_type, 'text', p_text)
+			ELSE jsonb_build_object('type', p_type, 'data', v_data,
+			    'timestamp', clock_timestamp()) END,
+		    dedupe_key => v_kind || ' ' || p_key);
+	END LOOP;
 END $$;
 
 -- The client of a task with this key, which is its job's for a step.  A task can end before
