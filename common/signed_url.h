@@ -18,7 +18,7 @@ int	signed_url_strip_0_15(const char *json, struct buf *out);
 int	signed_url_strip_0_13(const char *json, struct buf *out);
 /*
  * The same for every signed link anywhere in a string.  No key is made from
- * this form, which only finds the rows of a batch that were signed anew.
+ * this form, which only finds the rows and calls that were signed anew.
  */
 int	signed_url_strip_within(const char *json, struct buf *out);
 /* Also recognizes signers whose parameters signed_url_strip() keeps. */

@@ -103,6 +103,7 @@ call_free(struct call *c)
 	mem_free(c->run.former);
 	mem_free(c->run.last_seen);
 	buf_done(&c->run.times);
+	buf_done(&c->run.inner);
 	buf_done(&c->response.ids);
 	buf_done(&c->response.body);
 	mem_free(c->response.named);

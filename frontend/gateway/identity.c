@@ -645,6 +645,27 @@ make_unsigned(struct call *c, const char *sent)
 	return add_worded(c, sent);
 }
 
+/* The identities without the signatures of any link, even inside a text. */
+static int
+make_inner(struct call *c, const char *sent)
+{
+	SCOPED_BUF struct buf times = { .max = TIMES_MAX };
+	char identity[SHA256_TEXT], timeless[SHA256_TEXT] = "";
+
+	buf_reset(&c->order.body);
+	int rc = signed_url_strip_within(sent, &c->order.body);
+
+	if (rc <= 0)
+		return rc;
+	rc = make_identities(c, walk_of(c, c->route.bare), NULL, identity);
+	if (rc != 0)
+		return rc;
+	if ((rc = make_timeless(c, &times, timeless)) != 0)
+		return rc;
+	return buf_printf(&c->run.inner, "%s%s%s", identity, timeless,
+	    buf_text(&times));
+}
+
 /* What --ignore-signatures and --ignore-clock go by. */
 static int
 make_loose(struct call *c)
@@ -657,11 +678,15 @@ make_loose(struct call *c)
 	r->unsigned_identity[0] = r->timeless_identity[0] = '\0';
 	buf_done(&r->times);
 	buf_init(&r->times, TIMES_MAX);
+	buf_done(&r->inner);
+	buf_init(&r->inner, 2 * TIMES_MAX);
 	if ((rc = make_timeless(c, &r->times, r->timeless_identity)) != 0)
 		return rc;
 	buf_init(body, 2 * sent.max);
 	if ((rc = signed_url_strip_0_15(buf_text(&sent), body)) > 0)
 		rc = make_unsigned(c, buf_text(&sent));
+	if (rc == 0)
+		rc = make_inner(c, buf_text(&sent));
 	buf_done(body);
 	*body = sent;
 	return rc;

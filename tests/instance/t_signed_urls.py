@@ -86,6 +86,19 @@ class Signed(TestCase):
         self.assertEqual(post(2, "draw it", more=["--ignore-signatures"]), (6, 0))
         self.assertEqual(post(3, "sing it"), (0, 6))
 
+    def test_a_link_inside_a_text(self):
+        def post(n, words="Name", v=1, **options):
+            bodies = [request("tag11", f"{words} ({url(n, v, scheme)}), please") for scheme in SCHEMES]
+            return counts(self.post("inner", *bodies, **options))
+
+        self.assertEqual(post(1), (0, 6))
+        self.assertEqual(post(2, status=75), (0, 0))
+        self.assertEqual(post(2, more=["--ignore-signatures"]), (6, 0))
+        self.assertEqual(len(self.sent("tag11")), 6)
+        self.assertEqual(post(3, "Draw"), (0, 6))
+        self.assertEqual(post(4, v=2), (0, 6))
+        self.assertEqual(post(5, more=["--buy-changed"]), (0, 6))
+
     def test_samples_stay_separate(self):
         first = self.post("samples", request("tag2", url(1)), request("tag2", url(2)))
         again = self.post("samples", *(request("tag2", url(n)) for n in (3, 4, 5)), more=["--ignore-signatures"])

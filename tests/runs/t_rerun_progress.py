@@ -268,7 +268,13 @@ for n, t in enumerate([now(), now(zone=None), now().replace(tzinfo=None), now().
         )
 
     def test_with_signatures(self):
-        program = "say(str(now()), f'https://files.example/a?X-Amz-Signature={os.getpid()}')"
+        self.check_signed("say(str(now()), f'https://files.example/a?X-Amz-Signature={os.getpid()}')")
+
+    def test_with_a_signature_inside_a_text(self):
+        link = "https://files.example/a?sv=1&se=2099-01-01T00:00:{os.getpid() % 60:02}Z&sig={os.getpid()}"
+        self.check_signed(f"say(str(now()), f'Describe {link} briefly')")
+
+    def check_signed(self, program):
         first = self.go(program, bought=1)
         self.go(program, "--ignore-clock", status=1)
         self.assertIn("but for a link's signature\n", self.err)

@@ -167,7 +167,8 @@ take(struct call *c)
 	    route->is_unlisted ? c->order.model : NULL,
 	    bool_param(route->is_unlisted &&
 	    unlisted_api_is_batch(route->bare)),
-	    r->unsigned_identity, r->timeless_identity, buf_text(&r->times) };
+	    r->unsigned_identity, r->timeless_identity, buf_text(&r->times),
+	    buf_text(&r->inner) };
 
 	/* Its client may have given up, and its retry may have overtaken it. */
 	caller_probe(&c->caller);
@@ -182,7 +183,7 @@ take(struct call *c)
 	call_send(c, "SELECT * FROM payonce.run_admit($1, $2, $3, $4, "
 	    "$5, $6, $7, $8, $9, $10, $11, $12, $13, "
 	    "string_to_array($14, ' '), string_to_array(rtrim($15), ' '), $16, "
-	    "$17, $18, $19, $20)", 20, params, NULL, on_taken);
+	    "$17, $18, $19, $20, $21)", 21, params, NULL, on_taken);
 }
 
 void

@@ -34,6 +34,7 @@ struct run_call {
 	/* p_timeless and p_times of run_admit(). */
 	char		 timeless_identity[2 * SHA256_TEXT];
 	struct buf	 times;
+	struct buf	 inner;		/* p_inner of run_admit() */
 	char		*former;	/* from legacy_paths_url() */
 	/* Reads a free call again, if 0.6 has recorded it as unlisted. */
 	int		(*read_unlisted)(struct call *);

@@ -329,6 +329,8 @@ END $$;
 -- After a semicolon come its identity with all of those words, and the same without timestamps.
 -- p_timeless: its identity without timestamps, and then without signatures too if it has any.
 -- p_times: see run_read_times().
+-- p_inner: its identity without the signatures of any link, even inside a text, if it has one.
+-- If timestamps remain, the same without them follows, and then their list as in p_times.
 -- is_polled: the run has polled that call's job to its end.
 -- Errors are returned, as by call_admit().
 CREATE OR REPLACE FUNCTION payonce.run_admit(p_gateway int, p_host text,
@@ -336,7 +338,7 @@ CREATE OR REPLACE FUNCTION payonce.run_admit(p_gateway int, p_host text,
     p_account text, p_kind text, p_key text, p_waited_ms int, p_token text,
     p_identity text, p_address text, p_words text[],
     p_aliases text[], p_path text, p_is_batch boolean,
-    p_unsigned text, p_timeless text, p_times text,
+    p_unsigned text, p_timeless text, p_times text, p_inner text,
     OUT key text, OUT call_id bigint, OUT task_id bigint, OUT is_old boolean,
     OUT is_local boolean, OUT status int, OUT response text, OUT state text,
     OUT message text, OUT is_unlisted boolean, OUT is_polled boolean)
@@ -385,6 +387,13 @@ BEGIN
 		r.timeless_signed := nullif(left(p_timeless, -64), '');
 		r.worded_timeless := payonce.run_nth_print(v_worded, 2, v_scope);
 	END IF;
+	r.inner_print := payonce.run_nth_print(p_inner, 1, v_scope);
+	IF substr(p_inner, 129) <> '' AND r.times IS NOT NULL THEN
+		r.inner_times := payonce.run_read_times(a, substr(p_inner, 129));
+	END IF;
+	IF r.inner_times IS NOT NULL THEN
+		r.inner_timeless := payonce.run_nth_print(p_inner, 2, v_scope);
+	END IF;
 	-- As among p_aliases, the identity of 0.9 comes first.  Those without the words would take
 	-- an edit for a new signature, so they count only under the option, as in 0.13.
 	IF p_unsigned <> '' THEN
@@ -393,7 +402,8 @@ BEGIN
 			 unnest('{2,1,3}'::int[]) WITH ORDINALITY i(place, n)
 		   WHERE u.n = 1 OR a.ignores_signatures ORDER BY u.n, i.n);
 	END IF;
-	IF (a.ignores_signatures AND p_unsigned <> '') OR (a.ignores_clock AND r.times IS NOT NULL) THEN
+	IF (a.ignores_signatures AND payonce.run_is_signed(r))
+	    OR (a.ignores_clock AND r.times IS NOT NULL) THEN
 		-- The attempt may have no row.
 		v_matcher := a;
 		v_matcher.job_id := v_job;
@@ -461,7 +471,7 @@ BEGIN
 		  FROM payonce.run_upload u
 		 WHERE u.key = run_admit.key AND payonce.run_upload_holds(u);
 		PERFORM payonce.add_up_run_spend(v_job);
-		IF p_unsigned <> '' OR r.times IS NOT NULL THEN
+		IF payonce.run_is_signed(r) OR r.times IS NOT NULL THEN
 			PERFORM payonce.run_refuse_near_miss(a, v_run, r, v_unsigned)
 			  WHERE NOT payonce.run_is_redone(v_job, v_print, v_n);
 		END IF;
@@ -480,10 +490,10 @@ BEGIN
 	END IF;
 	INSERT INTO payonce.run_call AS c (job_id, print, n, attempt, gateway,
 	    token, is_buyer, caller_key, unsigned_print, timeless_print, timeless_signed, times,
-	    worded_print, worded_timeless)
+	    worded_print, worded_timeless, inner_print, inner_timeless, inner_times)
 	VALUES (v_job, v_print, v_n, p_attempt, p_gateway, p_token, NOT is_old,
 	    p_key, r.unsigned_print, r.timeless_print, r.timeless_signed, r.times,
-	    r.worded_print, r.worded_timeless)
+	    r.worded_print, r.worded_timeless, r.inner_print, r.inner_timeless, r.inner_times)
 	ON CONFLICT (job_id, print, n, attempt) DO UPDATE
 	SET gateway = excluded.gateway, token = excluded.token,
 	    is_buyer = c.is_buyer OR excluded.is_buyer,

@@ -34,10 +34,22 @@ BEGIN
 	    HAVING count(m.mark) > 0);
 END $$;
 
+-- Whether request r has a signed link, alone or inside a text.
+CREATE OR REPLACE FUNCTION payonce.run_is_signed(r payonce.run_call) RETURNS boolean
+LANGUAGE sql IMMUTABLE
+RETURN coalesce(r.unsigned_print, r.inner_print) IS NOT NULL;
+
+-- Whether two lists of run_read_times() match.  Two timestamps do if they are equal or were both
+-- current, since a request may also quote the time from a replayed response.
+CREATE OR REPLACE FUNCTION payonce.run_times_match(p_old text[], p_new text[]) RETURNS boolean
+LANGUAGE sql IMMUTABLE
+RETURN NOT EXISTS (SELECT FROM unnest(p_old, p_new) p(old, new)
+    WHERE (left(p.old, 16) = left(p.new, 16)
+	OR nullif(substr(p.old, 17), '') = substr(p.new, 17)) IS NOT TRUE);
+
 -- The call whose response request r gets under these options, among those that the attempt has
 -- not had.  An identical one comes first.  p_unsigned: r's PRINTs without signatures, of this
--- release and of earlier ones.  Two timestamps match if they are equal or were both current,
--- since a request may also quote the time from a replayed response.
+-- release and of earlier ones.
 CREATE OR REPLACE FUNCTION payonce.run_match(a payonce.run_attempt, p_run text, r payonce.run_call,
     p_unsigned text[], p_signatures boolean, p_clock boolean, OUT print text, OUT task bigint)
 LANGUAGE plpgsql
@@ -58,12 +70,20 @@ BEGIN
 			UNION ALL
 			SELECT s.print, s.n, s.attempt, 1 + cardinality(p_unsigned)
 			  FROM payonce.run_call s
+			 WHERE p_signatures AND s.job_id = a.job_id AND s.inner_print = r.inner_print
+			UNION ALL
+			SELECT s.print, s.n, s.attempt, 2 + cardinality(p_unsigned)
+			  FROM payonce.run_call s
 			 WHERE p_clock AND s.job_id = a.job_id AND s.timeless_print = r.timeless_print
 			   AND (p_signatures OR s.timeless_signed IS NOT DISTINCT FROM r.timeless_signed)
 			   AND (s.worded_timeless <> r.worded_timeless) IS NOT TRUE
-			   AND NOT EXISTS (SELECT FROM unnest(s.times, r.times) p(old, new)
-				WHERE (left(p.old, 16) = left(p.new, 16)
-				    OR nullif(substr(p.old, 17), '') = substr(p.new, 17)) IS NOT TRUE)) u
+			   AND payonce.run_times_match(s.times, r.times)
+			UNION ALL
+			SELECT s.print, s.n, s.attempt, 3 + cardinality(p_unsigned)
+			  FROM payonce.run_call s
+			 WHERE p_signatures AND p_clock AND s.job_id = a.job_id
+			   AND s.inner_timeless = r.inner_timeless
+			   AND payonce.run_times_match(s.inner_times, r.inner_times)) u
 		 GROUP BY 1, 2) c
 	  JOIN payonce.generation_task t
 	    ON t.dedupe_key = payonce.run_key(p_run, c.print COLLATE "default", c.n)
@@ -87,7 +107,7 @@ LANGUAGE plpgsql
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 DECLARE
-	v_asks_signatures boolean := r.unsigned_print IS NOT NULL AND NOT a.ignores_signatures;
+	v_asks_signatures boolean := payonce.run_is_signed(r) AND NOT a.ignores_signatures;
 	v_asks_clock	boolean := r.times IS NOT NULL AND NOT a.ignores_clock;
 	v_case		record;
 	v_match		record;
@@ -130,7 +150,7 @@ BEGIN
 		RETURN;
 	END IF;
 	v_task := (payonce.run_match(a, p_run, r, '{}', a.ignores_signatures, true)).task;
-	v_needs_both := v_task IS NULL AND r.timeless_signed IS NOT NULL;
+	v_needs_both := v_task IS NULL AND coalesce(r.timeless_signed, r.inner_timeless) IS NOT NULL;
 	IF v_needs_both THEN
 		v_task := (payonce.run_match(a, p_run, r, '{}', true, true)).task;
 	END IF;
