@@ -85,6 +85,7 @@ struct row {
 	char		 delimiter;
 	const struct field *name;	/* NULL: named by its number */
 	bool		 repeats_name;	/* an earlier row has the same one */
+	bool		 lacks_column;	/* this row or an earlier one */
 	char		 error[512];
 };
 

@@ -43,6 +43,7 @@ placeholder_check(struct row *r, const char *what, const char *name, size_t len)
 	if (placeholder_is_literal(name, len) ||
 	    find_column(r, name, len, &used) != NULL)
 		return true;
+	r->lacks_column = true;
 	(void)snprintf(r->error, sizeof(r->error), "the %s needs a column "
 	    "\"%.*s\" (for literal braces, write {{{{%.*s}}}})", what, shown,
 	    name, shown, name);

@@ -62,7 +62,7 @@ finish(struct reader *r)
 		(void)reader_complain(r, "temporary file: %s", strerror(errno));
 	if (r->errors == 0 && b->nrows == 0)
 		(void)reader_complain(r, "the file has no rows");
-	if (b->nrows == 0)
+	if (b->nrows == 0 || r->row.lacks_column)
 		workbook_name_sheets(b);
 	if (r->errors == 0) {
 		inputs_warn(b);

@@ -99,7 +99,7 @@ void	chain_end(const struct batch *, struct chain *);
 FILE	*workbook_open(struct batch *);
 /* The file itself if it is a workbook; else NULL, without an error. */
 FILE	*workbook_open_zip(const char *path);
-/* After a bad header: the table may be on another sheet. */
+/* After a missing column: the table may be on another sheet. */
 void	workbook_name_sheets(const struct batch *);
 
 /* encoding.c */

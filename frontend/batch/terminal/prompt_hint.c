@@ -238,6 +238,7 @@ prompt_hint_check(struct batch *b)
 		return 0;
 	cli_fail(b->cli, NULL, "%s: line %u: the API needs \"%s\", so --prompt "
 	    "is missing", b->path, b->slots[0].line, member);
+	workbook_name_sheets(b);
 	if (b->job.id[0] != '\0') {
 		advise_existing(b);
 	} else {
