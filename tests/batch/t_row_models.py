@@ -23,6 +23,12 @@ def steps(kind, column, content):
     return json.dumps({"steps": {"row": {"kind": kind, "model": "{{%s}}" % column, "input": content}}})
 
 
+def choices(bought, member):
+    return {body["input"]: body[member] for _, body in bought}
+
+
+SPEECH = "model,text\ntts-1,Hi\n,Ho\ntts-1-hd,Hu\n"
+SAY = "--prompt", "{{text}}"
 SPEAK = "--template", steps("elevenlabs", "Voice", {"text": "{{Line}}"})
 
 
@@ -72,6 +78,9 @@ class Case(TestCase):
     def follow_advice(self, *words, **options):
         """Declines the purchase, and pastes the advice twice."""
         self.assertEqual(self.batch(*words, "--dry-run", **options), [])
+        return self.paste()
+
+    def paste(self):
         self.assertIn(WARNING, self.rig.stderr)
         advice = shlex.split(re.search(r"(?m)^    \S+payonce (batch .*)", self.rig.stderr)[1])
         advice = [word for word in advice if word not in ("--dry-run", "--settings", "loopback.conf")]
@@ -79,6 +88,14 @@ class Case(TestCase):
         self.assertNotIn(WARNING, self.rig.stderr)
         self.assertEqual(self.run_words(*advice), [])
         return bought
+
+    def follow_to_second_sheet(self, operand, rows, *more, **options):
+        """Buys all rows, of which only the last is wrong, and then does as advised."""
+        header, *lines = rows.splitlines(keepends=True)
+        self.assertEqual(len(self.batch(operand, rows, *more, "--yes", **options)), len(lines))
+        if found := re.search(r"second sheet (\S+)", self.rig.stderr):
+            self.rig.write(found[1], header + lines[-1])
+        return self.paste()
 
     def assert_spoken(self, bought, lines=SPOKEN):
         self.assertEqual(bought, [(f"/v1/text-to-speech/{voice}", {"text": text}) for voice, text in lines])
@@ -117,11 +134,35 @@ class Private(Case):
             [(path, body["model"]) for path, body in bought], [(bought[0][0], p[1:]) for p, _ in AT_EACH_MODEL]
         )
         self.assertIn(f"line 3: warning: the column model {WARNING} model", self.rig.stderr)
-        self.assertIn("buys this batch's finished rows again", self.rig.stderr)
         self.assertEqual(self.batch("fal-ai/flux/dev", MODELS, "--yes"), [])
         self.assertNotIn(WARNING, self.rig.stderr)
         self.batch("fal-ai/flux/dev", MODELS + "c,fal-ai/flux/dev,A barn\n", "--dry-run")
-        self.assertIn("buys this batch's finished rows again", self.rig.stderr)
+        self.assertIn("whose model is neither empty nor fal-ai/flux/dev\n", self.rig.stderr)
+
+    def test_empty_cells_keep_the_commands_model(self):
+        bought = self.follow_advice("tts-1", SPEECH, *SAY)
+        self.assertEqual(choices(bought, "model"), {"Hi": "tts-1", "Ho": "tts-1", "Hu": "tts-1-hd"})
+        bought = self.follow_advice("fal-ai/flux/dev", MODELS.replace("fal-ai/flux/dev", ""), out="2")
+        self.assertEqual(bought, AT_EACH_MODEL)
+
+    def test_a_second_sheet_spares_the_finished_rows(self):
+        for operand, rows, more, expected in (
+            ("tts-1", SPEECH, SAY, "tts-1-hd"),
+            ("fal-ai/flux/dev", MODELS, (), "/fal-ai/flux/schnell"),
+            ("elevenlabs", "voice,text\nann,Hi\n,Ho\nbob,Hu\n", ("--model", "ann"), "/bob"),
+        ):
+            with self.subTest(operand):
+                bought = self.follow_to_second_sheet(operand, rows, *more, out=operand[:3])
+                self.assertEqual(len(bought), 1)
+                self.assertIn(expected, json.dumps(bought))
+
+    def test_finished_rows_that_keep_their_keys_need_no_second_sheet(self):
+        rows = "voice,text\nash,Hi\n,Ho\ncoral,Hu\n"
+        self.assertEqual(len(self.batch("tts-1", rows, *SAY, "--set", "voice=ash", "--yes")), 3)
+        self.assertEqual(choices(self.paste(), "voice"), {"Hu": "coral"})
+        # No row was right.
+        self.batch("tts-1", "model,text\ntts-1-hd,Hi\n", *SAY, "--yes", out="2")
+        self.assertEqual(choices(self.paste(), "model"), {"Hi": "tts-1-hd"})
 
     def test_columns_that_mean_something_else(self):
         rows = "model,prompt\nPortrait,A fox\n"
@@ -149,6 +190,21 @@ class Service(Case):
 
     def test_advice_for_a_voice(self):
         self.assert_spoken(self.follow_advice("elevenlabs", DIALOGUE, "--prompt", "{{Line}}"))
+
+    def test_a_second_sheet_spares_the_finished_rows(self):
+        self.assertEqual(self.follow_to_second_sheet("fal", MODELS), AT_EACH_MODEL[1:])
+
+    def test_a_missing_column_names_the_sheet(self):
+        for name, has_notes in ("two.xlsx", True), ("one.xlsx", False):
+            with xlsxwriter.Workbook(self.rig.dir / name) as book:
+                book.add_worksheet("Notes").write_column(0, 0, ["Remark", "Read this first"])
+                if has_notes:
+                    page = book.add_worksheet("Lines")
+                    for n, line in enumerate(DIALOGUE.splitlines()):
+                        page.write_row(n, 0, line.split(","))
+            self.assertEqual(self.batch("job", None, *SPEAK, "--yes", sheet=name, status=1), [])
+            self.assertEqual("the sheet Notes was read; --sheet chooses among" in self.rig.stderr, has_notes)
+        self.assert_spoken(self.batch("job", None, *SPEAK, "--yes", "--sheet", "Lines", sheet="two.xlsx"))
 
     def test_the_forms_in_which_spreadsheets_save_it(self):
         self.assertEqual(self.follow_advice("fal", MODELS), AT_EACH_MODEL)

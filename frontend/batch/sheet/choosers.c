@@ -5,11 +5,17 @@
  * existing command sends.  Where a member of the input chooses, the advice is
  * --set.  Otherwise it is the batch's own request as a template with one step,
  * which is found by building the request from a row of markers.
+ *
+ * A row's key covers the command's model and the input.  If the advice would
+ * change the key of a row that may be bought and right, it is given for a
+ * second sheet without such rows.
  */
 #include "frontend/batch/sheet/choosers.h"
 
+#include <sys/stat.h>
+
 #include <fnmatch.h>
-#include <stdcountof.h>
+#include <limits.h>
 #include <string.h>
 
 #include "common/choice.h"
@@ -27,6 +33,7 @@
 #define CLOSE	"\ue001"
 
 constexpr size_t ADVICE_MAX = 100 << 10;
+constexpr size_t CELLS_MAX = INT_MAX;
 constexpr int VOICE_DEPTH_MAX = 8;
 
 enum role { ROLE_MODEL, ROLE_VOICE, ROLES };
@@ -42,6 +49,9 @@ struct column {
 	char *name;		/* NULL: the sheet has no such column */
 	char *cells[2];		/* its first two different values */
 	size_t lines[2];
+	struct buf values;	/* of all filled cells, each with its NUL */
+	size_t nfilled;
+	char *usual;		/* the command's choice; NULL: the vendor's */
 	const char *sent_as;	/* a member of the input; NULL: it is unused */
 	char *member;		/* that would choose; NULL: a step's model */
 	size_t line;		/* of the warning; 0: there is none */
@@ -114,8 +124,12 @@ add_cell(struct column *c, const struct field *f, size_t line)
 {
 	const size_t n = c->cells[0] != NULL;
 
-	if (c->name == NULL)
+	if (c->name == NULL) {
 		c->name = mem_strdup(f->name);
+		buf_init(&c->values, CELLS_MAX);
+	}
+	buf_put(&c->values, f->text, strlen(f->text) + 1);
+	c->nfilled++;
 	if (c->cells[1] != NULL || text_is_same(c->cells[0], f->text))
 		return;
 	c->cells[n] = mem_strdup(f->text);
@@ -153,34 +167,67 @@ choosers_note(struct batch *b, const struct row *r, struct jtext input)
 
 /* ---- what would choose --------------------------------------------------- */
 
-/* The input that is sent for the row of markers; false if it has none. */
+/* The input of the markers' key, and that which is sent; false if none. */
 static bool
-build_input(struct batch *b, struct row *markers, struct buf *out)
+build_input(struct batch *b, struct row *markers, struct buf *keyed,
+    struct buf *out)
 {
-	SCOPED_BUF struct buf keyed = {};
+	const struct buf *settings = &b->request.settings;
+	int rc;
 
-	buf_init(&keyed, ADVICE_MAX);
-	if (b->prompt.text == NULL) {
-		if (fill_row(b, markers, out) != 0)
-			return false;
-	} else {
-		if (prompt_fill(b, markers, NULL, &keyed) != 0 ||
-		    settings_apply(b, &b->request.settings, markers,
-		    &keyed) != 0)
-			return false;
+	if (b->prompt.text == NULL)
+		rc = fill_row(b, markers, keyed);
+	else
+		rc = prompt_fill(b, markers, NULL, keyed);
+	if (rc != 0 || settings_apply(b, settings, markers, keyed) != 0)
+		return false;
 
-		const struct jtext text = jtext_of(&keyed);
+	const struct jtext text = jtext_of(keyed);
 
-		if (prompt_fill(b, markers, &text, out) != 0)
-			return false;
-	}
-	return settings_apply(b, &b->request.settings, markers, out) == 0 &&
+	if (b->prompt.text == NULL)
+		rc = buf_put(out, text.at, text.len);
+	else
+		rc = prompt_fill(b, markers, &text, out);
+	return rc == 0 && settings_apply(b, settings, markers, out) == 0 &&
 	    settings_apply(b, &b->request.token_limit, markers, out) == 0;
+}
+
+/* The text at a path of --set, unless it comes from a cell; or NULL. */
+static char *
+copy_setting(struct jtext input, const char *path)
+{
+	SCOPED_TEXT char *copy = mem_strdup(path);
+
+	for (char *rest = copy; rest != NULL;)
+		input = jtext_child(input, strsep(&rest, "."));
+	if (jtext_type(input) != JTEXT_STRING ||
+	    memmem(input.at, input.len, OPEN, strlen(OPEN)) != NULL)
+		return NULL;
+	return json_text_dup(input);
+}
+
+/* The filled cell after this one, the first after NULL, or NULL at the end. */
+static const char *
+next_value(const struct column *c, const char *value)
+{
+	const char *first = buf_text(&c->values);
+
+	value = value == NULL ? first : strchr(value, '\0') + 1;
+	return value < first + buf_left(&c->values) ? value : NULL;
+}
+
+static bool
+has_usual_cell(const struct column *c)
+{
+	for (const char *v = NULL; (v = next_value(c, v)) != NULL;)
+		if (text_is_same(v, c->usual))
+			return true;
+	return false;
 }
 
 /* The path for --set of the member that has the input's voice, or NULL. */
 static char *
-find_voice(struct jtext object, int depth, struct jtext *ret_value)
+find_voice(struct jtext object, int depth)
 {
 	struct jtext_iter it;
 	struct jtext key, value;
@@ -192,13 +239,10 @@ find_voice(struct jtext object, int depth, struct jtext *ret_value)
 		SCOPED_TEXT char *name = json_text_dup(key);
 
 		if (jtext_type(value) == JTEXT_STRING &&
-		    fill_is_listed("voice,voice_id,voiceName", name)) {
-			*ret_value = value;
+		    fill_is_listed("voice,voice_id,voiceName", name))
 			return scope_take(&name);
-		}
 
-		SCOPED_TEXT char *below = find_voice(value, depth + 1,
-		    ret_value);
+		SCOPED_TEXT char *below = find_voice(value, depth + 1);
 
 		if (below != NULL)
 			return mem_printf("%s.%s", name, below);
@@ -219,9 +263,9 @@ is_model_a_voice(const struct batch *b)
 
 /* The line of the first cell that differs from what every row gets, or 0. */
 static size_t
-find_other(const struct column *c, const char *usual)
+find_other(const struct column *c)
 {
-	return c->lines[text_is_same(c->cells[0], usual)];
+	return c->lines[text_is_same(c->cells[0], c->usual)];
 }
 
 /* An input may name only the models that its kind lists, but a step any. */
@@ -232,21 +276,33 @@ takes_cells(const PGresult *kind, const struct column *c)
 
 	if (db_text(kind, 0, "model") == NULL)
 		return true;
-	for (size_t i = 0; i < countof(c->cells) && c->cells[i] != NULL; i++)
-		if (fnmatch(pattern, c->cells[i], FNM_EXTMATCH) != 0)
+	for (const char *v = NULL; (v = next_value(c, v)) != NULL;)
+		if (fnmatch(pattern, v, FNM_EXTMATCH) != 0)
 			return false;
-	return true;
+	return fnmatch(pattern, c->usual, FNM_EXTMATCH) == 0;
+}
+
+/* Whether the command's model also decides the other members of a request. */
+static bool
+shapes_request(const struct batch *b)
+{
+	const struct jtext request =
+	    jtext_child(jtext_of(&b->request.rules), "request");
+
+	return b->model != NULL && b->prompt.text != NULL &&
+	    !jtext_is_empty(jtext_child(request, "model_bodies"));
 }
 
 static void
-judge_model(const struct batch *b, const PGresult *kind, const char *usual,
-    struct column *c)
+judge_model(const struct batch *b, const PGresult *kind, struct jtext input,
+    const char *usual, struct column *c)
 {
 	const char *member = db_text(kind, 0, "input_model");
 
 	if (is_model_a_voice(b) && strncmp(c->cells[0], "eleven_", 7) == 0) {
 		c->member = mem_strdup("model_id");
-		c->line = c->lines[0];
+		c->usual = copy_setting(input, c->member);
+		c->line = find_other(c);
 		return;
 	}
 	if (member != NULL && text_is_same(c->sent_as, member))
@@ -255,8 +311,12 @@ judge_model(const struct batch *b, const PGresult *kind, const char *usual,
 	if (c->sent_as != NULL && usual != NULL && strchr(usual, '/') != NULL &&
 	    strchr(c->cells[0], '/') == NULL)
 		return;
-	c->line = find_other(c, usual);
-	if (member != NULL && takes_cells(kind, c))
+	if (member != NULL)
+		c->usual = copy_setting(input, member);
+	if (c->usual == NULL && usual != NULL)
+		c->usual = mem_strdup(usual);
+	c->line = find_other(c);
+	if (member != NULL && takes_cells(kind, c) && !shapes_request(b))
 		c->member = mem_strdup(member);
 }
 
@@ -264,17 +324,17 @@ static void
 judge_voice(const struct batch *b, struct jtext input, const char *usual,
     struct column *c)
 {
-	struct jtext voice = {};
-
 	if (is_model_a_voice(b)) {
-		c->line = find_other(c, usual);
+		c->usual = usual != NULL ? mem_strdup(usual) : NULL;
+		c->line = find_other(c);
 		return;
 	}
 	if (c->sent_as != NULL)
 		return;
-	c->member = find_voice(input, 0, &voice);
+	c->member = find_voice(input, 0);
 	if (c->member != NULL) {
-		c->line = c->lines[jtext_is(voice, c->cells[0])];
+		c->usual = copy_setting(input, c->member);
+		c->line = find_other(c);
 	} else if (prompt_expects_files(b)) {
 		c->member = mem_strdup("voice");
 		c->is_guess = true;
@@ -314,29 +374,43 @@ list_settings(const struct choosers *all, char *words[2 * ROLES + 1])
 	}
 }
 
-static void
-advise_settings(const struct batch *b, const struct column *model,
-    char *const *words)
+/* An input's model must not contradict that of the command. */
+static bool
+moves_model(const struct batch *b)
 {
-	SCOPED_BUF struct buf options = {};
-	struct again change = { .may_ask = true };
+	return b->request.choosers->columns[ROLE_MODEL].line != 0 &&
+	    !is_model_a_voice(b) && b->model != NULL;
+}
 
-	buf_init(&options, ADVICE_MAX);
-	for (; *words != NULL; words++) {
-		SCOPED_TEXT char *quoted = words_quote(*words);
+static void
+put_option(struct buf *options, const char *name, const char *value)
+{
+	SCOPED_TEXT char *quoted = words_quote(value);
 
-		buf_printf(&options, " --set %s", quoted);
-	}
-	change.option = buf_text(&options) + 1;
-	/* An input's model must not contradict that of the command. */
-	if (model->line != 0 && !is_model_a_voice(b) && b->model != NULL) {
-		change.dropped = "--model";
+	buf_printf(options, "%s%s %s", text_if(buf_left(options) > 0, " "),
+	    name, quoted);
+}
+
+static void
+add_settings(const struct batch *b, char *const *words, struct buf *options,
+    struct again *change)
+{
+	const struct column *model = &b->request.choosers->columns[ROLE_MODEL];
+
+	if (moves_model(b)) {
+		/* An empty cell sets nothing, so it leaves this value. */
+		SCOPED_TEXT char *usual =
+		    mem_printf("%s=%s", model->member, b->model);
+
+		put_option(options, "--set", usual);
+		change->dropped = "--model";
 		if (b->real != NULL) {
-			change.replaced = b->model;
-			change.by = b->real->provider;
+			change->replaced = b->model;
+			change->by = b->real->provider;
 		}
 	}
-	again_print(stderr, &change);
+	for (; *words != NULL; words++)
+		put_option(options, "--set", *words);
 }
 
 static void
@@ -364,6 +438,10 @@ make_template(struct batch *b, const struct column *chooser, char *const *words,
 	SCOPED_TEXT char *model = mem_printf("{{%s}}", chooser->name);
 	SCOPED_BUF struct buf settings = { .max = ADVICE_MAX };
 
+	/* The input's own model would contradict the step's. */
+	if (chooser->sent_as == NULL &&
+	    jtext_child(jtext_of(input), "model").at != NULL)
+		return false;
 	if (buf_left(input) == 0 || strstr(buf_text(input), "{{") != NULL ||
 	    b->job.is_half_price || buf_left(&b->prompt.schema) > 0 ||
 	    (b->prompt.text != NULL && all->has_files))
@@ -384,45 +462,137 @@ make_template(struct batch *b, const struct column *chooser, char *const *words,
 	return buf_status(out) == 0;
 }
 
-/* Another request is another purchase, also for a row that was right. */
-static void
-print_heading(const struct batch *b)
+static bool
+may_have_purchases(const struct batch *b)
 {
-	const bool buys_now = opts_find("yes") != NULL &&
-	    opts_find("dry-run") == NULL;
+	return b->job.id[0] != '\0' ||
+	    (opts_find("yes") != NULL && opts_find("dry-run") == NULL);
+}
 
-	(void)fprintf(stderr, "  To buy each row as it says, %s:\n",
-	    b->job.id[0] != '\0' || buys_now ?
-	    "which buys this batch's finished rows again" :
-	    "use this command instead");
+/* Whether the advice changes the key of a row whose request stays the same. */
+static bool
+rekeys_right_rows(const struct batch *b, struct jtext keyed, bool has_template)
+{
+	const struct column *columns = b->request.choosers->columns;
+	bool changes_key = has_template || moves_model(b);
+
+	for (const struct column *c = columns; c < columns + ROLES; c++) {
+		if (c->line == 0)
+			continue;
+		if (!has_usual_cell(c)) {
+			if (c->nfilled == b->nrows)
+				return false;
+		} else if (!changes_key) {
+			SCOPED_TEXT char *had = copy_setting(keyed, c->member);
+
+			changes_key = !text_is_same(had, c->usual);
+		}
+	}
+	return changes_key;
+}
+
+/* The name of a second sheet, which is beside the first. */
+static char *
+name_second_sheet(const struct batch *b)
+{
+	const char *dot = strrchr(basename(b->path), '.');
+	struct stat st;
+
+	if (stat(b->path, &st) != 0 || !S_ISREG(st.st_mode))
+		return mem_strdup("other-rows");
+	if (dot == NULL)
+		dot = strchr(b->path, '\0');
+	return mem_printf("%.*s-other-rows%s", (int)(dot - b->path), b->path,
+	    dot);
+}
+
+/* Gives the second sheet's batch its own value of --out or --dedupe. */
+static void
+put_second(struct buf *options, const char *name, const char *first)
+{
+	size_t len = strlen(first);
+
+	while (len > 0 && first[len - 1] == '/')
+		len--;
+
+	SCOPED_TEXT char *second = mem_printf("%.*s-other-rows", (int)len,
+	    first);
+
+	put_option(options, name, second);
 }
 
 static void
-advise(struct batch *b, struct buf *input)
+describe_second_sheet(const struct batch *b, const char *path)
+{
+	const struct column *columns = b->request.choosers->columns;
+	SCOPED_TEXT char *file = term_clean(path);
+	const char *before = "";
+
+	(void)fputs("  To buy no finished row again that was right, move the "
+	    "rows whose", stderr);
+	for (const struct column *c = columns; c < columns + ROLES; c++) {
+		if (c->line == 0)
+			continue;
+
+		SCOPED_TEXT char *name = term_clean(c->name);
+		SCOPED_TEXT char *usual = term_clean(text_or_empty(c->usual));
+
+		(void)fprintf(stderr, "%s %s is %s%s", before, name,
+		    c->usual != NULL ? "neither empty nor " : "not empty",
+		    usual);
+		before = ", or whose";
+	}
+	(void)fprintf(stderr, "\n  to a second sheet %s with the same columns, "
+	    "and buy them with:\n", file);
+}
+
+static void
+advise(struct batch *b, struct jtext keyed, struct buf *input)
 {
 	const struct column *columns = b->request.choosers->columns;
 	const struct column *chooser = NULL;
-	SCOPED_BUF struct buf template = {};
+	SCOPED_BUF struct buf template = { .max = ADVICE_MAX };
+	SCOPED_BUF struct buf options = { .max = 5 * ADVICE_MAX };
+	SCOPED_TEXT char *sheet = name_second_sheet(b);
+	struct again change = { .may_ask = true };
 	char *words[2 * ROLES + 1] = {};
 
-	buf_init(&template, ADVICE_MAX);
 	list_settings(b->request.choosers, words);
 	for (const struct column *c = columns; c < columns + ROLES; c++)
 		if (c->line != 0 && c->member == NULL)
 			chooser = c;
-	if (chooser == NULL) {
-		print_heading(b);
-		advise_settings(b, &columns[ROLE_MODEL], words);
-	} else if (make_template(b, chooser, words, input, &template)) {
-		print_heading(b);
-		again_print(stderr, &(struct again){ .option = "--template",
-		    .value = buf_text(&template), .may_ask = true,
-		    .dropped = "--prompt --system --set --max-tokens" });
+
+	const bool is_possible = chooser == NULL ||
+	    make_template(b, chooser, words, input, &template);
+
+	if (!is_possible) {
+		(void)fputs("  Move the rows that differ to other sheets, and "
+		    "give each its --model and --out. Or write a template with "
+		    "steps; see \"Templates\" in payonce-batch(1).\n", stderr);
+	} else if (may_have_purchases(b) &&
+	    rekeys_right_rows(b, keyed, chooser != NULL)) {
+		describe_second_sheet(b, sheet);
+		put_second(&options, "--out", b->out);
+		if (b->job.has_dedupe)
+			put_second(&options, "--dedupe",
+			    opts_value("dedupe"));
+		change.file = b->path;
+		change.by_file = sheet;
 	} else {
-		(void)fputs("  Split the sheet, and give each part its --model "
-		    "and --out. Or write a template with steps; see "
-		    "\"Templates\" in payonce-batch(1).\n", stderr);
+		(void)fputs("  To buy each row as it says, use this command "
+		    "instead:\n", stderr);
 	}
+	if (chooser == NULL) {
+		add_settings(b, words, &options, &change);
+	} else {
+		buf_printf(&options, "%s--template",
+		    text_if(buf_left(&options) > 0, " "));
+		change.value = buf_text(&template);
+		change.dropped = "--prompt --system --set --max-tokens";
+	}
+	change.option = buf_text(&options);
+	if (is_possible)
+		again_print(stderr, &change);
 	for (char **word = words; *word != NULL; word++)
 		mem_free(*word);
 }
@@ -464,25 +634,27 @@ choosers_warn(struct batch *b)
 	struct column *model = &all->columns[ROLE_MODEL];
 	struct column *voice = &all->columns[ROLE_VOICE];
 	SCOPED_ROWS PGresult *kind = db_query(b->cli, kind_sql, 1, &b->kind);
-	SCOPED_BUF struct buf input = {};
+	SCOPED_BUF struct buf keyed = { .max = ADVICE_MAX };
+	SCOPED_BUF struct buf input = { .max = ADVICE_MAX };
 
 	if (PQntuples(kind) == 0)
 		return;
 
 	const char *usual = text_or(b->model, db_text(kind, 0, "model"));
 
-	buf_init(&input, ADVICE_MAX);
-	if (!build_input(b, &all->markers, &input))
+	if (!build_input(b, &all->markers, &keyed, &input)) {
+		buf_reset(&keyed);
 		buf_reset(&input);
+	}
 	if (model->name != NULL)
-		judge_model(b, kind, usual, model);
+		judge_model(b, kind, jtext_of(&input), usual, model);
 	if (voice->name != NULL)
 		judge_voice(b, jtext_of(&input), usual, voice);
 	for (enum role role = 0; role < ROLES; role++)
 		if (all->columns[role].line != 0)
 			print_warning(b, &all->columns[role], role);
 	if (model->line != 0 || voice->line != 0)
-		advise(b, &input);
+		advise(b, jtext_of(&keyed), &input);
 }
 
 void
@@ -497,6 +669,8 @@ choosers_done(struct batch *b)
 		mem_free(c->cells[0]);
 		mem_free(c->cells[1]);
 		mem_free(c->member);
+		mem_free(c->usual);
+		buf_done(&c->values);
 	}
 	for (size_t i = 0; i < all->markers.count; i++) {
 		mem_free(all->markers.fields[i].name);

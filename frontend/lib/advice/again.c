@@ -112,7 +112,8 @@ may_shorten(const struct again *change)
 		    removes(change, a->opt.name))
 			return false;
 	return folder != NULL && !change->is_for_storing &&
-	    change->replaced == NULL && !mentions(change->option, "env-file");
+	    change->replaced == NULL && change->file == NULL &&
+	    !mentions(change->option, "env-file");
 }
 
 static void
@@ -148,6 +149,9 @@ print_full(FILE *out, const struct again *change)
 			if (change->by != NULL)
 				again_print_word(out, change->by);
 			replaced = NULL;
+		} else if (a->role != ARG_OPTION && change->file != NULL &&
+		    strcmp(a->word, change->file) == 0) {
+			again_print_word(out, change->by_file);
 		} else if (is_kept(a, change))
 			again_print_arg(out, a);
 	}

@@ -15,6 +15,7 @@ struct again {
 	const char	*value;		/* added behind it; may be NULL */
 	const char	*dropped;	/* options left out, or NULL */
 	const char	*replaced, *by;	/* an operand; by may be NULL */
+	const char	*file, *by_file;	/* a second operand */
 	const char	*variable;	/* NAME=VALUE before it, or NULL */
 	bool		 is_whole;	/* options for one start stay too */
 	bool		 may_ask;	/* it needs a terminal, or --yes */
