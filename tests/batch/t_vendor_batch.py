@@ -151,6 +151,24 @@ class Events(Case):
         processes.wait(lambda: self.statuses() == ["SUCCEEDED"] * 3, "the tasks")
         self.assertFalse(site.at_full_price & set(self.rows))
 
+    def test_a_client_gets_no_message_about_a_vendor_batch_that_it_shares(self):
+        query = "SELECT body FROM payonce.api_call(%s, %s, NULL, NULL, NULL, '', %s, NULL, %s, %s, '{}', NULL, false)"
+        for plan, words in ("refuse", "the batch is refused"), ("fail", "no such schema"):
+            for other in "bob", "ann":
+                with self.subTest(plan, other=other):
+                    vendor.plans.append(plan)
+                    site.db.execute("BEGIN")
+                    for client, row in zip((other, "ann"), self.rows, strict=False):
+                        order = {"kind": "slow", "input": {"messages": [f"row:{row}"]}}
+                        key = plan + other + row
+                        task = site.db.rows(query, "createTask", client, None, order, key)[0]["body"]["id"]
+                    site.db.execute("COMMIT")
+                    stored = f"SELECT detail FROM payonce.generation_task WHERE id = {task} AND status = 'FAILED'"
+                    self.assertIn(words, processes.wait(lambda q=stored: site.db.rows(q), "its end")[0]["detail"])
+                    shown = site.db.rows(query, "getTask", "ann", task, None, None)[0]
+                    self.assertEqual(words in json.dumps(shown), other == "ann", shown)
+        self.assertFalse(set(site.bills) & set(self.rows))
+
     def test_key_of_the_kind_in_the_task_api(self):
         key = site.add_client()
 

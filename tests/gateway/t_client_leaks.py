@@ -108,6 +108,18 @@ class Responses(Case):
             self.assertIn(NOTE, host.payonce("show", str(task["id"]))[1])
             self.assertEqual(bills(tag), 1)
 
+    def test_the_report_of_a_run(self):
+        for client, is_told in ("ann", False), ("boss", True):
+            report = "/run/night/1?settled=yes"
+            ask(client, "/run/night/1" + IMAGES, {"model": "gpt-image-1", "prompt": "tag5 withheld"})
+            (task,) = wait_for("status = 'OUTCOME_UNKNOWN'")
+            # This is how an unadopt leaves it.
+            change = "UPDATE payonce.generation_task SET reason = 'taken_back', detail = %s, last_error = NULL"
+            site.db.execute(change + " WHERE id = %s", NOTE, task["id"])
+            parked = json.loads(ask(client, report)[1])["stops"]
+            host.payonce("resolve", str(task["id"]), "failed", "--actor", "cy", "--note", NOTE)
+            self.assertEqual((len(parked), NOTE in json.dumps(parked)), (1, is_told))
+
     def test_a_client_still_gets_the_vendors_message_about_its_own_request(self):
         order = {"kind": "image", "input": {"prompt": "tag4 invalid"}}
         task = json.loads(ask("ann", "/payonce/v1/tasks", order, "invalid")[1])["id"]
@@ -121,6 +133,7 @@ if __name__ == "__main__":
     with installation.temporary(lease=60, clients=()) as site:
         site.client_names = "ann", "bob", "boss"
         site.secrets = site.secrets | {f"webhook-{hook}": "whsec_" + "c2VjcmV0" * 4 for hook in HOOKS}
+        site.settings = site.settings.replace("kind image {", "kind image { breaker = 100")
         site.settings += """
             gateway { owner = boss }
             client ann { kinds = {image, copy} }

@@ -86,10 +86,30 @@ BEGIN
 	    END;
 END $$;
 
--- The detail of a task that a budget has stopped names that budget, and what it has left.
+-- Whether the detail of t is a vendor's message about a whole vendor batch that has, or may have
+-- had, rows of others than this client.  It can repeat any of them.
+CREATE OR REPLACE FUNCTION payonce.has_shared_detail(p_client text, t payonce.generation_task)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	-- A row's own id is that of its vendor batch, followed by its line.
+	IF (length(t.own_id) > 36 AND t.result IS NULL
+	    AND t.reason ~ '^(http_|rejected$|batch_parked$)') IS NOT TRUE THEN
+		RETURN false;
+	END IF;
+	RETURN (SELECT bool_and(a.client IS NOT DISTINCT FROM p_client)
+	    FROM payonce.vendor_batch b CROSS JOIN unnest(b.tasks) r(id)
+	    LEFT JOIN payonce.api_task a ON a.task_id = r.id
+	   WHERE b.own_id = left(t.own_id, 36)) IS NOT TRUE;
+END $$;
+
+-- A task's detail as the API shows it.  That of a task that a budget has stopped names that
+-- budget, and what it has left.
 CREATE OR REPLACE FUNCTION payonce.api_detail(c payonce.api_client, t payonce.generation_task)
 RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN CASE WHEN t.reason IN ('budget', 'reserved', 'blocked_by_budget',
-	    'blocked_without_price') THEN NULL ELSE payonce.client_detail(c.name, t.reason, t.detail) END;
+	RETURN CASE
+	    WHEN t.reason IN ('budget', 'reserved', 'blocked_by_budget', 'blocked_without_price')
+	    THEN NULL
+	    WHEN payonce.has_shared_detail(c.name, t) AND NOT payonce.is_owner(c.name) THEN NULL
+	    ELSE payonce.client_detail(c.name, t.reason, t.detail) END;
 END $$;

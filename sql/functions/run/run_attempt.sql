@@ -525,16 +525,19 @@ DECLARE
 	v_parked bigint[] := payonce.run_asked(p_job, p_attempt, '{OUTCOME_UNKNOWN}');
 	v_open	bigint[] := payonce.run_asked(p_job, p_attempt, '{RUNNING,SUBMITTED}');
 	v_last	bigint := payonce.run_last(p_job, p_attempt);
+	v_refused bigint[] := ARRAY(SELECT t.id
+		    FROM payonce.run_call c JOIN payonce.generation_task t ON t.id = c.task_id
+		   WHERE c.job_id = p_job AND c.attempt = p_attempt
+		     AND CASE t.status WHEN 'FAILED'
+			THEN payonce.failed_cause(t) IN ('model', 'refused_key') END);
 BEGIN
 	RETURN jsonb_build_object('last_task', v_last,
 	    'stale', payonce.run_stale(p_job, p_attempt),
 	    'failed', payonce.run_failed(p_job, p_attempt),
 	    'unused_batch', payonce.run_unused_batch(p_job, p_attempt),
-	    'stops', payonce.causes_of(v_parked || ARRAY(SELECT t.id
-		FROM payonce.run_call c JOIN payonce.generation_task t ON t.id = c.task_id
-		WHERE c.job_id = p_job AND c.attempt = p_attempt
-		  AND CASE t.status WHEN 'FAILED'
-		    THEN payonce.failed_cause(t) IN ('model', 'refused_key') END)),
+	    'stops', ARRAY(SELECT s || jsonb_build_object('detail', payonce.client_detail(
+		    payonce.client_of((s->>'task')::bigint), s->>'reason', s->>'detail'))
+		FROM jsonb_array_elements(payonce.causes_of(v_parked || v_refused)) s),
 	    'last_fault', (SELECT CASE t.status WHEN 'FAILED'
 		THEN coalesce(t.detail, t.reason)
 		ELSE (SELECT coalesce(a.detail, a.fault) FROM payonce.answer(t.id) a
