@@ -5,6 +5,7 @@ TESTS += $(TEXT_CHECKS)
 
 EXTRA_DIST += tools/check-plpgsql tools/lint tools/new-files tools/run-tests \
 	tools/test-driver tools/test-summary tools/test-times \
+	tools/test-passes tools/t_passes.sh \
 	tools/mypy.ini tools/t_lint.sh tools/t_driver.sh \
 	tools/affected-tests tools/t_affected.sh tools/check-python-tests \
 	tools/t_style.sh tools/check-layers tools/layers.txt tools/t_layers.sh \
@@ -12,7 +13,7 @@ EXTRA_DIST += tools/check-plpgsql tools/lint tools/new-files tools/run-tests \
 TESTS += tools/t_driver.sh tools/t_affected.sh tools/t_style.sh tools/t_layers.sh \
 	tools/t_sql_layers.sh
 CI_TESTS += tools/t_compiler.sh
-FULL_TESTS += tools/t_lint.sh
+FULL_TESTS += tools/t_lint.sh tools/t_passes.sh
 .PHONY: lint
 lint: all
 	@$(srcdir)/tools/check-layers $(srcdir) .
