@@ -342,6 +342,50 @@ is_zero_usage(const struct provider *p, const struct view *view,
 	    !read_stated(p, view, stated);
 }
 
+/* Whether the stated amount is above 0.  PO_ENOENT: none is stated. */
+static int
+states_amount(const struct provider *p, const struct view *view)
+{
+	struct cost_estimate sum = { .amount = "0" };
+
+	if (!read_stated(p, view, sum.amount)) {
+		const int rc = read_value(&p->cost, view->task, view, false,
+		    sum.amount, sizeof(sum.amount));
+
+		if (rc != 0)
+			return rc == PO_ENOMEM ? rc : PO_ENOENT;
+	}
+	add_upstream(view, &sum);
+	return decimal_is_above(sum.amount, "0");
+}
+
+int
+cost_is_stated(const struct provider *p, const struct view *view,
+    bool is_stream, bool *ret)
+{
+	const int amount = states_amount(p, view);
+
+	*ret = amount == 1;
+	if (amount != PO_ENOENT)
+		return amount < 0 ? amount : 0;
+	for (size_t i = 0; !*ret && i < p->cost.usages.count; i++) {
+		const struct cost_term *term = &p->cost.usages.v[i];
+		char units[DECIMAL_MAX];
+
+		if ((is_stream || p->cost.format != NULL) &&
+		    term->selector.header == NULL)
+			continue;
+
+		const int rc = term_value(term, view->task, view, false, units,
+		    sizeof(units));
+
+		if (rc == PO_ENOMEM)
+			return rc;
+		*ret = rc == 0 && decimal_is_above(units, "0");
+	}
+	return 0;
+}
+
 int
 cost_waive(const struct provider *p, const struct view *view, char **cost,
     char **currency)
@@ -357,9 +401,17 @@ cost_waive(const struct provider *p, const struct view *view, char **cost,
 	}
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
-	rc = predicates_any(&p->cost.free, view, "cost.free_if", &rule);
+
+	struct view listed = *view;
+
+	listed.is_listed = view->task != NULL &&
+	    listed_has_model(p, view->task->model);
+	rc = predicates_any(&p->cost.free, &listed, "cost.free_if", &rule);
 	if (rc < 0 || rule.key == NULL)
 		return rc;
+	rc = states_amount(p, view);
+	if (rc == 1 || rc == PO_ENOMEM)
+		return rc == 1 ? 0 : rc;
 	mem_free(*cost);
 	*cost = mem_strdup("0");
 	if (*currency == NULL)

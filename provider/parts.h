@@ -21,6 +21,7 @@ struct view {
 	bool			 is_too_deep;	/* so there is no body */
 	const struct task_context *task;	/* for predicates, or NULL */
 	const struct fees	*fees;		/* NULL: those of the body */
+	bool			 is_listed;	/* {listed}, for cost.free_if */
 };
 
 struct selector {
@@ -36,7 +37,9 @@ struct selectors {
 
 enum part_op { PART_THERE, PART_EQUALS, PART_CONTAINS, PART_ABOVE };
 
-enum part_source { PART_OF_RESPONSE, PART_OF_INPUT, PART_OF_MODEL };
+enum part_source {
+	PART_OF_RESPONSE, PART_OF_INPUT, PART_OF_MODEL, PART_OF_LISTING
+};
 
 struct predicate_part {
 	enum part_source source;
@@ -579,9 +582,20 @@ int	cost_read(const struct cost_rules *, const struct task_context *,
 int	cost_of(const struct provider *, const struct task_context *,
 	    const struct view *, bool has_result, char **ret,
 	    char **ret_currency, struct cost_estimate *ret_partial);
+/* Whether the shipped price list has the model; users' rates do not count. */
+bool	listed_has_model(const struct provider *, const char *model);
 /* The response within the body, by cost.root. */
 struct jtext	cost_root(const struct provider *, const struct view *);
-/* Sets the cost of a failure to 0 if cost.free_if holds. */
+/*
+ * Whether an error states a cost or billable units above 0.  Tokens are no
+ * such statement, and neither is any usage in the events of a stream.
+ */
+int	 cost_is_stated(const struct provider *, const struct view *,
+	    bool is_stream, bool *ret);
+/* Makes a refusal that states a bill final, and gives it that cost. */
+int	 submit_read_bill(const struct provider *, const struct view *,
+	    bool is_stream, struct submit_verdict *);
+/* Sets a failure's cost to 0 if cost.free_if holds and it states no other. */
 int	 cost_waive(const struct provider *, const struct view *, char **cost,
 	    char **currency);
 const struct price	*cost_price_for(const struct cost_rules *,

@@ -276,9 +276,12 @@ predicate_holds(const struct predicate *p, const struct view *view, bool *ret)
 
 	*ret = p->status != 0 ? p->status == status : status / 100 == 2;
 	for (i = 0; rc == 0 && *ret && i < p->count; i++) {
-		rc = p->parts[i].source == PART_OF_RESPONSE ?
-		    part_holds(&p->parts[i], view, ret) :
-		    task_part_holds(&p->parts[i], view->task, ret);
+		if (p->parts[i].source == PART_OF_RESPONSE)
+			rc = part_holds(&p->parts[i], view, ret);
+		else if (p->parts[i].source == PART_OF_LISTING)
+			*ret = view->is_listed;
+		else
+			rc = task_part_holds(&p->parts[i], view->task, ret);
 		*ret = rc == 0 && *ret != p->parts[i].is_negated;
 	}
 	return rc;
@@ -409,6 +412,8 @@ part_parse(const char **at, struct predicate_part *part, const char **ret_why)
 	len = (size_t)(end - s);
 	if (len == 7 && strncmp(s, "{model}", 7) == 0)
 		part->source = PART_OF_MODEL;
+	else if (len == 8 && strncmp(s, "{listed}", 8) == 0)
+		part->source = PART_OF_LISTING;
 	else if (strncmp(s, "{input:", 7) == 0 && end[-1] == '}') {
 		part->source = PART_OF_INPUT;
 		rc = selector_parse(s + 7, len - 8, &part->selector, ret_why);

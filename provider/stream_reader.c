@@ -304,8 +304,10 @@ stream_reader_verdict(const struct stream_reader *s,
 		if (rc != 0)
 			return rc;
 		rc = read_error(p, &view, ret);
-		if (rc != 0 || ret->class == SUBMIT_THROTTLED)
+		if (rc != 0)
 			return rc;
+		if (ret->class == SUBMIT_THROTTLED)
+			return submit_read_bill(p, &view, true, ret);
 	} else if (!s->is_done && !provider_is_unlisted(p)) {
 		ret->class = SUBMIT_UNKNOWN;
 		ret->reason = mem_strdup("stream_incomplete");
@@ -317,8 +319,12 @@ stream_reader_verdict(const struct stream_reader *s,
 			ret->class = SUBMIT_REJECTED;
 		if (rc != 0)
 			return rc;
-		if (ret->rule.key != NULL)
-			return read_error(p, &view, ret);
+		if (ret->rule.key != NULL) {
+			rc = read_error(p, &view, ret);
+			if (rc != 0)
+				return rc;
+			return submit_read_bill(p, &view, true, ret);
+		}
 	}
 	/* Usage from before the output says little about a failed stream. */
 	if (p->cost.at != NULL && (!s->is_failed || s->has_usage))

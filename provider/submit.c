@@ -102,6 +102,29 @@ may_be_billed(const struct submit_rules *rules, enum submit_class class,
 	    words_have(&rules->maybe_billed, word);
 }
 
+int
+submit_read_bill(const struct provider *p, const struct view *view,
+    bool is_stream, struct submit_verdict *v)
+{
+	bool is_billed = false;
+
+	if (v->class != SUBMIT_THROTTLED && v->class != SUBMIT_ACCOUNT &&
+	    v->class != SUBMIT_REJECTED)
+		return 0;
+
+	const int rc = cost_is_stated(p, view, is_stream, &is_billed);
+
+	if (rc != 0 || !is_billed)
+		return rc;
+	/* The other two keep their class, by which the kind pauses or stops. */
+	if (v->class == SUBMIT_REJECTED)
+		v->class = SUBMIT_FAILED;
+	else
+		v->may_be_billed = true;
+	return cost_of(p, view->task, view, false, &v->cost, &v->currency,
+	    &v->estimate);
+}
+
 /* A message where the provider file or OpenAI's format has it. */
 static bool
 has_own_error(const struct submit_rules *rules, const struct view *view)
@@ -167,6 +190,8 @@ provider_read_submit(const struct provider *p,
 			rc = cost_waive(p, &view, &v.cost, &v.currency);
 		if (rc == 0 && v.class == SUBMIT_FAILED && v.cost == NULL)
 			rc = estimate_response(p, task, &view, &v.estimate);
+		if (rc == 0)
+			rc = submit_read_bill(p, &view, false, &v);
 		v.has_own_error = has_own_error(rules, &view);
 		v.retry_after_ms = view_retry_after(&rules->retry_after,
 		    &view);

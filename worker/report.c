@@ -222,6 +222,8 @@ report_billable_refusal(struct worker *w, const struct job *j,
 	struct msg_ended m = report_verdict(VERDICT_FAILED, reason, v->error);
 
 	m.result = mp_str(v->refusal);
+	m.cost = mp_str(v->cost);
+	m.currency = mp_str(v->currency);
 	m.retry_after_ms = v->retry_after_ms;
 	m.refusal = refusal;
 	report_ended(w, j, &m);

@@ -180,6 +180,8 @@ replicate_put(struct buf *out, const struct conn *conn, struct row *row,
 	bool is_ended = view->phase == PHASE_ENDED;
 	bool is_error = is_ended && (end == END_FAILED ||
 	    end == END_DONE_422 || end == END_DONE_ERROR);
+	/* A sandbox reads the seconds as the bill. */
+	const char *seconds = is_error && !row->is_charged ? "0" : row->price;
 	char word[40];
 	int rc;
 
@@ -198,7 +200,7 @@ replicate_put(struct buf *out, const struct conn *conn, struct row *row,
 		rc = replicate_put_output(out, conn, row, view);
 	if (rc == 0 && is_ended)
 		rc = buf_printf(out, ",\"metrics\":{\"predict_time\":%s,"
-		    "\"total_time\":%s}", row->price, row->price);
+		    "\"total_time\":%s}", seconds, seconds);
 	if (rc == 0)
 		rc = buf_putc(out, '}');
 	return rc;

@@ -186,7 +186,8 @@ judge(struct submit_verdict *first, struct line_verdict *v)
 	else if (last->class == POLL_PARK)
 		set_outcome(v, LINE_PAID, "OUTCOME_UNKNOWN",
 		    text_or(last->reason, "ended_with_nothing"));
-	else if (first->class == SUBMIT_FAILED || last->class == POLL_FAILED)
+	else if (first->class == SUBMIT_FAILED || last->class == POLL_FAILED ||
+	    !is_free)
 		set_outcome(v, LINE_PAID, "FAILED", "failed_by_provider");
 	if (last->result == NULL && v->class != LINE_UNCLEAR)
 		last->result = scope_take(&first->refusal);

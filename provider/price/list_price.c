@@ -220,6 +220,17 @@ provider_listing(const struct provider *p, const char *model,
 	return s.entry;
 }
 
+bool
+listed_has_model(const struct provider *p, const char *model)
+{
+	struct search s = { .model = model };
+
+	if (model == NULL || provider_vendor(p).at == NULL)
+		return false;
+	search_resold(&s, (struct slice){}, provider_vendor(p));
+	return s.entry.at != NULL;
+}
+
 /* A person's rates for the requested model hold whatever a response names. */
 static bool
 has_own_rates(const struct provider *p, const char *model)

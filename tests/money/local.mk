@@ -3,7 +3,7 @@ CI_TESTS += tests/money/t_money.py
 FULL_TESTS += tests/money/t_recorded.py
 CI_TESTS += tests/money/t_sdk.py
 CI_TESTS += tests/money/t_content.py tests/money/t_renewal.py
-CI_TESTS += tests/money/t_history.py
+CI_TESTS += tests/money/t_history.py tests/money/t_billed_errors.py
 EXTRA_PROGRAMS += tests/money/list_costs
 TEST_HELPERS += tests/money/list_costs
 # With two targets, this adds to automake's rule instead of replacing it.
@@ -21,6 +21,7 @@ EXTRA_DIST += \
 	tests/money/package.json \
 	tests/money/reference.mjs \
 	tests/money/t_agreement.py \
+	tests/money/t_billed_errors.py \
 	tests/money/t_bills.py \
 	tests/money/t_compaction.py \
 	tests/money/t_content.py \

@@ -27,7 +27,7 @@ class Fal:
 
 
 class Replicate:
-    name, model, listing = "replicate", "acme/fox", "/replicate/list"
+    name, model, listing = "replicate", "black-forest-labs/flux-schnell", "/replicate/list"
 
     def accepted(self, request_id):
         return 201, v.JSON, {"id": request_id, "status": "starting"}

@@ -420,6 +420,9 @@ final_state(const struct submit *s, struct outcome *o)
 		return RECORDING_COMPLETE;
 	case OUTCOME_THROTTLED:
 	case OUTCOME_ACCOUNT:
+		if (s->verdict.may_be_billed)
+			return s->job.mode == ASSIGN_RESEND ?
+			    RECORDING_UNKNOWN : RECORDING_COMPLETE;
 		if (!r->is_waiting)
 			return RECORDING_PENDING;
 		/* The caller retries, and its headers may be the cause. */

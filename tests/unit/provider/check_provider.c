@@ -311,16 +311,16 @@ static const struct poll_case {
 	    "provider_gone", NULL, "0.0035", NULL, 0 },
 	{ "replicate", false, 200, R, "{\"status\":\"failed\","
 	    "\"error\":\"NSFW\"}", POLL_FAILED, "provider_failed", "NSFW",
-	    "0", NULL, 0 },
+	    NULL, NULL, 0 },
 	{ "replicate", false, 200, R, "{\"status\":\"failed\","
 	    "\"data_removed\":true}", POLL_FAILED, "provider_failed", NULL,
-	    "0", NULL, 0 },
+	    NULL, NULL, 0 },
 	{ "replicate", false, 200, R, "{\"status\":\"succeeded\",\"metrics\":"
 	    "{\"predict_time\":40,\"video_output_duration_seconds\":5},"
 	    "\"output\":\"https://replicate.delivery/1\"}", POLL_DONE, NULL,
 	    NULL, "0.007", NULL, 1 },
 	{ "replicate", false, 200, R, "{\"status\":\"ABORTED\"}",
-	    POLL_CANCELED, "provider_canceled", NULL, "0", NULL, 0 },
+	    POLL_FAILED, "provider_failed", NULL, "0", NULL, 0 },
 	{ "sync", true, 200, R, "{\"data\":[{\"b64\":\"QQ==\"},"
 	    "{\"b64\":\"Qg==\"}],\"u\":{\"a\":3,\"b\":\"2\"}}", POLL_DONE,
 	    NULL, NULL, "1.03", NULL, 2 },

@@ -12,6 +12,8 @@
 #include "common/buf.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/text.h"
+#include "provider/parts.h"
 #include "tests/lib/vendor.h"
 #include "tests/unit/provider/provider_tool.h"
 #include "tests/unit/suite.h"
@@ -241,6 +243,105 @@ START_TEST(test_vendor)
 }
 END_TEST
 
+static bool
+is_same_selector(const struct selector *a, const struct selector *b)
+{
+	if (a->count != b->count || (a->header != b->header &&
+	    !text_is_same(a->header, b->header)))
+		return false;
+	for (size_t i = 0; i < a->count; i++)
+		if (strcmp(a->segments[i], b->segments[i]) != 0)
+			return false;
+	return true;
+}
+
+/* The predicate's part with the same subject, operator and sign, or NULL. */
+static const struct predicate_part *
+find_part(const struct predicate *p, const struct predicate_part *like)
+{
+	for (const struct predicate_part *part = p->parts;
+	    part < p->parts + p->count; part++)
+		if (part->source == like->source && part->op == like->op &&
+		    part->is_negated == like->is_negated &&
+		    is_same_selector(&part->selector, &like->selector))
+			return part;
+	return NULL;
+}
+
+/* Whether no response can fit both, by its status or by a member's value. */
+static bool
+are_disjoint(const struct predicate *a, const struct predicate *b)
+{
+	if ((a->status != 0 ? a->status : 200) !=
+	    (b->status != 0 ? b->status : 200))
+		return true;
+	for (size_t i = 0; i < a->count; i++) {
+		const struct predicate_part *other = find_part(b, &a->parts[i]);
+
+		if (other != NULL && other->op == PART_EQUALS &&
+		    !other->is_negated &&
+		    strcmp(other->text, a->parts[i].text) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* No refusal with such units is sent again, whatever its file says. */
+static bool
+is_about_units(const struct provider *p, const struct predicate_part *part)
+{
+	for (size_t i = 0; i < p->cost.usages.count; i++)
+		if (part->op == PART_ABOVE && is_same_selector(&part->selector,
+		    &p->cost.usages.v[i].selector))
+			return true;
+	return false;
+}
+
+static bool
+keeps_exceptions(const struct provider *p, const struct predicate *again,
+    const struct predicate *unbilled)
+{
+	if (are_disjoint(again, unbilled))
+		return true;
+	for (size_t i = 0; i < unbilled->count; i++) {
+		const struct predicate_part *part = &unbilled->parts[i];
+		const struct predicate_part *own = find_part(again, part);
+
+		if (!part->is_negated || is_about_units(p, part))
+			continue;
+		if (own == NULL || (own->text != NULL &&
+		    strcmp(own->text, part->text) != 0))
+			return false;
+	}
+	return true;
+}
+
+START_TEST(test_nothing_that_free_if_excepts_is_sent_again)
+{
+	struct conf *conf = conf_with_prices();
+	int wrong = 0;
+
+	for (size_t n = 0; n < nvendors; n++) {
+		const struct provider *p = tool_provider(conf, vendors[n].name);
+		const struct predicates *again =
+		    &p->submit_rules.preds[SUBMIT_THROTTLED];
+
+		for (size_t i = 0; i < again->count; i++)
+			for (size_t j = 0; j < p->cost.free.count; j++) {
+				if (keeps_exceptions(p, &again->v[i],
+				    &p->cost.free.v[j]))
+					continue;
+				(void)fprintf(stderr, "%s: throttled_if %zu "
+				    "lacks an exception of free_if %zu\n",
+				    vendors[n].name, i + 1, j + 1);
+				wrong++;
+			}
+	}
+	conf_free(&conf);
+	ck_assert_int_eq(wrong, 0);
+}
+END_TEST
+
 /* A provider that a user had before its name was shipped inherits nothing. */
 START_TEST(test_own_provider_wins)
 {
@@ -335,6 +436,7 @@ main(void)
 
 	nvendors = vendor_list(&vendors);
 	tcase_add_loop_test(tc, test_vendor, 0, (int)nvendors);
+	tcase_add_test(tc, test_nothing_that_free_if_excepts_is_sent_again);
 	tcase_add_test(tc, test_own_provider_wins);
 	tcase_add_test(tc, test_too_many_files_are_not_dropped_silently);
 	tcase_add_test(tc, test_signed_links);
