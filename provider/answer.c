@@ -13,6 +13,7 @@
 #include "common/mem.h"
 #include "common/num.h"
 #include "provider/json.h"
+#include "provider/key_mask.h"
 #include "provider/parts.h"
 #include "common/text.h"
 
@@ -118,6 +119,8 @@ finish_error(const struct view *view, char **text)
 		*text = named;
 	}
 	buf_done(&field);
+	if (view->task != NULL)
+		key_mask_text(*text, view->task->key);
 	return clip_text(text);
 }
 
@@ -191,6 +194,8 @@ view_refusal(const struct view *view, char **ret)
 		rc = buf_putc(&b, '}');
 	if (rc == 0 && (*ret = buf_steal(&b, NULL)) == NULL)
 		rc = PO_ENOMEM;
+	if (rc == 0 && view->task != NULL)
+		key_mask_text(*ret, view->task->key);
 	buf_done(&b);
 	return rc;
 }

@@ -26,6 +26,8 @@ libprovider_a_SOURCES = \
 	provider/identity.h \
 	provider/json.c \
 	provider/json.h \
+	provider/key_mask.c \
+	provider/key_mask.h \
 	provider/keys.c \
 	provider/keys.h \
 	provider/links.c \

@@ -13,6 +13,7 @@
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "provider/key_mask.h"
 #include "provider/parts.h"
 #include "provider/speech.h"
 #include "provider/unlisted_api.h"
@@ -423,6 +424,9 @@ poll_finish(const struct provider *p, const struct task_context *task,
 		return 0;
 	if (v->class == POLL_DONE && is_last)
 		rc = result_fill(p, view, v);
+	/* A response without a result may be an error under a 200. */
+	if (v->class == POLL_PARK)
+		key_mask_text(v->result, task->key);
 	if (rc == 0 && (cost_is_at(p, is_result ? "result" : "poll") ||
 	    (is_last && cost_is_at(p, "result")) ||
 	    (!has_hop && !p->is_sync && cost_is_at(p, "poll"))) &&

@@ -18,10 +18,13 @@
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
+#include "provider/key_mask.h"
 
 #define BODY_HEAD	2048	/* kept of a text that is too long */
 #define BODY_PREFIX	256	/* "data:image/png;base64," is shorter */
 #define BODY_READ	65536
+#define BODY_KEY_MAX	8192
 #define BODY_MARK_MAX	80	/* a mark with its numbers and quote */
 #define OUTLINE_ITEMS	16	/* elements that every array keeps */
 #define OUTLINE_CODE	256	/* longer base64 is taken out */
@@ -105,6 +108,31 @@ body_keep(struct body *b)
 	}
 	b->path = facts.path;
 	mem_free(facts.type);
+	return 0;
+}
+
+int
+body_hide_key(struct body *b, const char *key)
+{
+	(void)key_mask((char *)buf_text(&b->text), buf_left(&b->text), key);
+	if (b->file.dir == NULL || b->path != NULL)
+		return 0;
+
+	SCOPED_TEXT char *data = mem_alloc(BODY_READ);
+	SCOPED_FD int fd = open(b->file.tmp, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+
+	if (data == NULL)
+		return PO_ENOMEM;
+	/* The reads overlap, so that one of them has the whole key. */
+	for (int64_t at = 0; at < b->len; at += BODY_READ - BODY_KEY_MAX) {
+		const ssize_t n = pread(fd, data, BODY_READ, at);
+
+		if (n <= 0)
+			return PO_EIO;
+		if (key_mask(data, (size_t)n, key) &&
+		    pwrite(fd, data, (size_t)n, at) != n)
+			return PO_EIO;
+	}
 	return 0;
 }
 

@@ -81,6 +81,8 @@ bool	body_is_cut(const struct body *);
  * kept goes with body_done().
  */
 int	body_keep(struct body *);
+/* Hides the key in an error that is not kept yet.  0, PO_ENOMEM or PO_EIO. */
+int	body_hide_key(struct body *, const char *key);
 /* body_read() fills the body from a kept file.  0, PO_ENOMEM or PO_EIO. */
 int	body_read(struct body *, const char *path);
 /*

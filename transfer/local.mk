@@ -17,6 +17,8 @@ libtransfer_a_SOURCES = \
 	transfer/gate.c \
 	transfer/http.c \
 	transfer/http.h \
+	transfer/key_filter.c \
+	transfer/key_filter.h \
 	transfer/outcome.c \
 	transfer/outcome.h \
 	transfer/peer.c \

@@ -27,6 +27,7 @@
 #include "common/process/handoff.h"
 #include "common/process/priv.h"
 #include "provider/forward.h"
+#include "provider/key_mask.h"
 #include "provider/links.h"
 #include "common/scope.h"
 #include "common/statedir/recording.h"
@@ -34,6 +35,7 @@
 #include "frontend/gateway/gateway.h"
 #include "common/process/secret.h"
 #include "transfer/http.h"
+#include "transfer/key_filter.h"
 
 enum { FD_REQUEST, FD_RECORDING, FD_SIGNAL };
 enum { REDIRECTS_MAX = 3, AHEAD_MAX = 16 << 20, BLOCK = 512, PAUSE_MS = 5 };
@@ -45,6 +47,7 @@ struct relay {
 	struct forward		 request;
 	struct http_call	 call;
 	struct recording	 file;
+	struct key_filter	 errors;
 	bool			 is_begun;
 	bool			 is_live;
 	int			 redirects;
@@ -146,24 +149,42 @@ await_reader(const struct relay *r)
 	return true;
 }
 
+static void
+keep(void *file, const void *data, size_t len)
+{
+	recording_put(file, data, len);
+}
+
+static void
+begin(struct relay *r)
+{
+	const char *type = http_header(&r->call, "Content-Type");
+	const struct buf *head = &r->call.head;
+
+	r->is_begun = true;
+	r->is_live = type != NULL &&
+	    strcasestr(type, "text/event-stream") != NULL;
+	r->errors.form = r->is_live ? KEY_FILTER_EVENTS : KEY_FILTER_WHOLE;
+	r->errors.is_error = r->call.status >= 400;
+	if (r->errors.is_error)
+		(void)key_mask((char *)buf_text(head), buf_left(head),
+		    r->errors.key);
+	recording_begin(&r->file, r->fds[FD_RECORDING], r->request.token,
+	    r->call.status, head);
+}
+
 static int
 on_data(void *arg, const void *data, size_t len)
 {
 	struct relay	*r = arg;
-	const char	*type = http_header(&r->call, "Content-Type");
 	const bool	 is_unlisted = r->request.mode == FORWARD_UNLISTED ||
 			    forward_is_keyless(&r->request);
 
 	if (!r->is_begun && is_redirected(r))
 		return 0;
-	if (!r->is_begun) {
-		recording_begin(&r->file, r->fds[FD_RECORDING],
-		    r->request.token, r->call.status, &r->call.head);
-		r->is_begun = true;
-		r->is_live = type != NULL &&
-		    strcasestr(type, "text/event-stream") != NULL;
-	}
-	recording_put(&r->file, data, len);
+	if (!r->is_begun)
+		begin(r);
+	key_filter_feed(&r->errors, data, len);
 	r->is_live |= is_unlisted && r->file.info.size > RELAY_KEPT;
 	if (r->is_live)
 		publish(r, RECORDING_LIVE);
@@ -217,6 +238,7 @@ on_done(struct http_call *call, void *arg)
 	if (call->code != CURLE_OK)
 		log_warnx("a free request failed: %s", http_error(call));
 	else if (r->is_begun) {
+		key_filter_end(&r->errors);
 		note_object(r);
 		note_files(r);
 		publish(r, RECORDING_COMPLETE);
@@ -306,6 +328,8 @@ relay_run(const struct conf *conf, const struct relay_order *order)
 	peer_init(conf->state_dir);
 	service_confine(conf, &paths, 0);
 	ctx.key = key;
+	r.errors = (struct key_filter){ .provider = r.provider, .key = key,
+	    .put = keep, .arg = &r.file };
 	body_init(&r.call.body, NULL, 0, 0);
 	read_request(conf, order, &r);
 	if (r.request.mode == FORWARD_CALLBACK) {

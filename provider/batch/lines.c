@@ -265,7 +265,7 @@ line_read(const struct provider *p, const struct task_context *task,
     struct jtext line, const struct answer *response, struct line_verdict *ret)
 {
 	const struct batch_rules *rules = &p->rows->batch;
-	struct view view = { .answer = &accepted, .body = line };
+	struct view view = { .answer = &accepted, .body = line, .task = task };
 	const struct jtext body = batch_value(&rules->response, &view);
 	const int64_t status = batch_count(&rules->status, &view);
 

@@ -20,7 +20,7 @@ CI_TESTS += tests/gateway/t_hosts.py tests/gateway/t_reuse.py
 CI_TESTS += tests/gateway/t_spare_connections.py
 CI_TESTS += tests/gateway/t_outages.py tests/gateway/t_vendor_waits.py
 CI_TESTS += tests/gateway/t_webhook_clients.py tests/gateway/t_client_leaks.py
-CI_TESTS += tests/gateway/t_refusals.py
+CI_TESTS += tests/gateway/t_refusals.py tests/gateway/t_repeated_key.py
 CI_TESTS += tests/gateway/t_providers.py tests/gateway/t_vendors.py
 CI_TESTS += tests/gateway/t_provider_files.py
 CI_TESTS += tests/gateway/t_promised_media.py
@@ -92,6 +92,7 @@ EXTRA_DIST += \
 	tests/gateway/t_recorded.py \
 	tests/gateway/t_recovered_results.py \
 	tests/gateway/t_refusals.py \
+	tests/gateway/t_repeated_key.py \
 	tests/gateway/t_resuming.py \
 	tests/gateway/t_reuse.py \
 	tests/gateway/t_routing.py \

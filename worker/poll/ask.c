@@ -648,6 +648,8 @@ poll_save(struct poll_task *t, struct body *body, struct poll_verdict *v)
 	struct worker *w = t->p->w;
 	int rc = PO_ENOMEM;
 
+	if (v->class == POLL_PARK)
+		(void)body_hide_key(body, w->secret);
 	if ((t->final = mem_alloc(sizeof(*t->final))) != NULL)
 		rc = result_prepare(job_attempt(&t->job, w),
 		    body, v);

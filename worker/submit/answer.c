@@ -336,6 +336,8 @@ submit_read_result(struct submit *s, const struct task_context *ctx,
 	int rc = provider_read_result(s->w->provider, ctx, a, &s->final);
 
 	job_check_bill(&s->final.cost, &s->final.currency);
+	if (rc == 0 && s->final.class != POLL_DONE)
+		rc = body_hide_key(&s->call.body, s->w->secret);
 	if (rc == 0)
 		rc = result_prepare(job_attempt(&s->job, s->w),
 		    &s->call.body, &s->final);
@@ -507,6 +509,9 @@ submit_excerpt(struct submit *s)
 	size_t len = buf_left(&c->body.text);
 	char *body = NULL, *text = NULL, status[32];
 
+	if (body_hide_key(&c->body, s->w->secret) < 0)
+		log_warn("task=%llu its response cannot be searched for the "
+		    "key", (unsigned long long)s->job.task);
 	if (c->body.len > SUBMIT_EXCERPT && !c->is_too_big &&
 	    body_keep(&c->body) < 0)
 		log_warn("task=%llu its response cannot be saved",

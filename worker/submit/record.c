@@ -16,6 +16,7 @@
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "provider/forward.h"
+#include "provider/key_mask.h"
 #include "provider/links.h"
 #include "provider/protected_host.h"
 #include "provider/stream_reader.h"
@@ -25,6 +26,7 @@
 #include "common/statedir/recording.h"
 #include "worker/sse.h"
 #include "common/text.h"
+#include "transfer/key_filter.h"
 #include "transfer/result.h"
 #include "worker/file/splice.h"
 
@@ -51,6 +53,7 @@ struct record {
 	struct sse		 sse;
 	struct stream_reader	 events;
 	size_t			 noted;		/* of the result's links */
+	struct key_filter	 errors;
 	struct usage_filter	 filter;
 	struct buf		 text;		/* of a short stream */
 	size_t			 text_len;	/* also of a long one */
@@ -269,8 +272,61 @@ looks_like_events(const char *data, size_t len)
 }
 
 static void
+keep(struct submit *s, const void *data, size_t len)
+{
+	struct record	*r = s->record;
+
+	r->text_len += len;
+	if (record_is_stream(s))
+		(void)buf_put(&r->text, data, len);	/* else a file */
+	if (r->file.fd != -1)
+		recording_put(&r->file, data, len);
+}
+
+/* Keeps what the caller is to see of a piece; length 0 ends the stream. */
+static void
+keep_visible(void *arg, const void *data, size_t len)
+{
+	struct submit *s = arg;
+	struct record *r = s->record;
+	SCOPED_BUF struct buf visible = { .max = 2 * (size_t)EVENT_MAX };
+
+	if (!r->hides_usage || r->shape != SHAPE_SSE) {
+		if (len > 0)
+			keep(s, data, len);
+		return;
+	}
+	if (!r->is_damaged)
+		r->is_damaged = usage_filter_feed(&r->filter, data, len,
+		    &visible) != 0;
+	if (buf_left(&visible) > 0)
+		keep(s, buf_head(&visible), buf_left(&visible));
+}
+
+/* The call keeps its own headers, which are yet to be classified. */
+static void
+begin_file(struct submit *s)
+{
+	struct record *r = s->record;
+	const struct buf *own = &s->call.head;
+	SCOPED_BUF struct buf head = { .max = buf_left(own) + 1 };
+	const bool is_copied = r->errors.is_error &&
+	    buf_put(&head, buf_text(own), buf_left(own)) == 0;
+
+	(void)key_mask((char *)buf_text(&head), buf_left(&head), s->w->secret);
+	recording_begin(&r->file, create(s), r->token, s->call.status,
+	    is_copied ? &head : own);
+}
+
+static void
 begin(struct submit *s, const char *data, size_t len)
 {
+	static const enum key_filter_form forms[] = {
+		[SHAPE_WHOLE] = KEY_FILTER_WHOLE,
+		[SHAPE_BYTES] = KEY_FILTER_LIVE,
+		[SHAPE_SSE] = KEY_FILTER_EVENTS,
+		[SHAPE_ARRAY] = KEY_FILTER_LIVE
+	};
 	const char	 first = *data;
 	struct record	*r = s->record;
 	const char	*type = http_header(&s->call, "Content-Type");
@@ -291,40 +347,20 @@ begin(struct submit *s, const char *data, size_t len)
 	else if (strcasestr(type, "json") == NULL && first != '{' &&
 	    strncasecmp(type, "text/", 5) != 0)
 		r->shape = SHAPE_BYTES;
+	r->errors = (struct key_filter){ .provider = s->w->provider,
+	    .key = s->w->secret, .form = forms[r->shape],
+	    .is_error = s->call.status >= 400, .put = keep_visible, .arg = s };
 	if (r->token[0] != '\0')
-		recording_begin(&r->file, create(s), r->token, s->call.status,
-		    &s->call.head);
+		begin_file(s);
 }
 
+/* Keeps what the filters have held back. */
 static void
-keep(struct submit *s, const void *data, size_t len)
+keep_rest(struct submit *s, bool is_error)
 {
-	struct record	*r = s->record;
-
-	r->text_len += len;
-	if (record_is_stream(s))
-		(void)buf_put(&r->text, data, len);	/* else a file */
-	if (r->file.fd != -1)
-		recording_put(&r->file, data, len);
-}
-
-/* Keeps what the caller is to see of a piece; length 0 ends the stream. */
-static void
-keep_visible(struct submit *s, const void *data, size_t len)
-{
-	struct record *r = s->record;
-	SCOPED_BUF struct buf visible = { .max = 2 * (size_t)EVENT_MAX };
-
-	if (!r->hides_usage || r->shape != SHAPE_SSE) {
-		if (len > 0)
-			keep(s, data, len);
-		return;
-	}
-	if (!r->is_damaged)
-		r->is_damaged = usage_filter_feed(&r->filter, data, len,
-		    &visible) != 0;
-	if (buf_left(&visible) > 0)
-		keep(s, buf_head(&visible), buf_left(&visible));
+	s->record->errors.is_error |= is_error;
+	key_filter_end(&s->record->errors);
+	keep_visible(s, "", 0);
 }
 
 /*
@@ -344,7 +380,12 @@ record_piece(void *arg, const void *data, size_t len)
 		begin(s, data, len);
 	if (r->shape == SHAPE_SSE && !r->is_unread)
 		r->is_unread = sse_feed(&r->sse, data, len) != 0;
-	keep_visible(s, data, len);
+	/* A file is no error, and without a caller only a stream is kept. */
+	if (r->shape == SHAPE_BYTES ||
+	    (r->file.fd == -1 && !record_is_stream(s)))
+		keep_visible(s, data, len);
+	else
+		key_filter_feed(&r->errors, data, len);
 	if (r->file.fd == -1 || r->shape == SHAPE_WHOLE)
 		return;
 	recording_set_stopped(&r->file, r->events.is_stopped);
@@ -381,22 +422,24 @@ record_judge(struct submit *s, const struct task_context *ctx,
 	bool		 is_inline;
 	int		 rc = 0;
 
-	keep_visible(s, "", 0);
-	len = buf_left(&r->text);
-	is_inline = len == r->text_len && !r->is_damaged &&
-	    text_valid_len(buf_text(&r->text), len) == len;
 	if (r->shape == SHAPE_ARRAY)
 		rc = stream_reader_add_array(&r->events, a->body, a->body_len);
 	else if (!r->is_unread)	/* some servers omit the last empty line */
 		r->is_unread = sse_feed(&r->sse, "\n\n", 2) != 0;
+	keep_rest(s, r->events.is_failed);
+	len = buf_left(&r->text);
+	is_inline = len == r->text_len && !r->is_damaged &&
+	    text_valid_len(buf_text(&r->text), len) == len;
 	if (rc == 0)
 		rc = stream_reader_verdict(&r->events, ctx, a, &s->verdict);
 	if (rc != 0 || s->verdict.class == SUBMIT_UNKNOWN ||
 	    s->verdict.class == SUBMIT_THROTTLED ||
 	    s->verdict.class == SUBMIT_REJECTED)
 		return rc;
-	if (s->verdict.class == SUBMIT_FAILED)
-		return body_keep(&s->call.body);
+	if (s->verdict.class == SUBMIT_FAILED) {
+		rc = body_hide_key(&s->call.body, s->w->secret);
+		return rc != 0 ? rc : body_keep(&s->call.body);
+	}
 	return result_of_stream(stream_reader_answer(&r->events, a).body,
 	    &r->events.links, is_inline ? buf_text(&r->text) : NULL,
 	    &s->call.body, &s->final);
@@ -477,7 +520,8 @@ record_finish(struct submit *s, struct outcome *o)
 
 	events = stream_reader_answer(&r->events, &events);
 	background_end(s, &events, o);
-	keep_visible(s, "", 0);
+	keep_rest(s, o->class != OUTCOME_ACCEPTED &&
+	    (o->class != OUTCOME_RESULT || s->final.class != POLL_DONE));
 	note_estimate(s);
 	if (r->token[0] == '\0' || s->call.status < 200)
 		return;
@@ -505,6 +549,7 @@ record_free(struct submit *s)
 	recording_close(&r->file);
 	sse_done(&r->sse);
 	stream_reader_done(&r->events);
+	key_filter_done(&r->errors);
 	usage_filter_done(&r->filter);
 	buf_done(&r->text);
 	mem_free(r);

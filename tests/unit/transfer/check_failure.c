@@ -8,7 +8,10 @@
 
 #include "tests/unit/suite.h"
 #include "common/text.h"
+#include "conf/conf.h"
+#include "tests/unit/provider/provider_tool.h"
 #include "transfer/failure.h"
+#include "transfer/key_filter.h"
 
 #define KEY		"made-up-0123456789abcdefghij"
 #define SIGNATURE	"Sig9f8e7d6c5b4a39281706f5e4"
@@ -96,6 +99,46 @@ START_TEST(test_causes)
 }
 END_TEST
 
+static void
+collect(void *out, const void *data, size_t len)
+{
+	ck_assert_int_eq(buf_put(out, data, len), 0);
+}
+
+/* Only the error loses the key, wherever the stream is cut. */
+START_TEST(test_random_pieces_of_a_stream)
+{
+	static const char *const ends[] = { "\n\n", "\r\n\r\n", "\r\r" };
+	struct conf *conf = tool_conf("");
+	unsigned int seed = 1;
+
+	for (int round = 0; round < 300; round++) {
+		const char *end = ends[round % COUNT(ends)];
+		struct buf in = { .max = 1 << 16 }, out = { .max = 1 << 16 };
+		struct key_filter f = { .key = KEY, .form = KEY_FILTER_EVENTS,
+		    .provider = tool_provider(conf, "openai_chat"),
+		    .put = collect, .arg = &out };
+
+		for (int n = rand_r(&seed) % 4; n > 0; n--)
+			buf_printf(&in, "data: {\"text\":\"%.*s\"}%s",
+			    rand_r(&seed) % 40, KEY, end);
+		buf_printf(&in, "data: {\"error\":\"" KEY "\"}%s", end);
+		for (size_t at = 0, n; at < buf_left(&in); at += n) {
+			n = strnlen(buf_text(&in) + at,
+			    1 + (size_t)rand_r(&seed) % 50);
+			key_filter_feed(&f, buf_text(&in) + at, n);
+		}
+		key_filter_end(&f);
+		memset(strstr(strstr((char *)buf_text(&in), "error"), KEY), '*',
+		    strlen(KEY));
+		ck_assert_str_eq(buf_text(&out), buf_text(&in));
+		buf_done(&in);
+		buf_done(&out);
+	}
+	conf_free(&conf);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -104,6 +147,7 @@ main(void)
 
 	tcase_add_loop_test(tc, test_text, 0, COUNT(responses));
 	tcase_add_loop_test(tc, test_random_bodies_keep_no_secret, 1, 5);
+	tcase_add_test(tc, test_random_pieces_of_a_stream);
 	tcase_add_test(tc, test_causes);
 	suite_add_tcase(s, tc);
 	return suite_run(s);
