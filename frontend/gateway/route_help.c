@@ -93,6 +93,8 @@ put_allowance(const struct gateway *g, const struct route_query *q,
 	(void)buf_printf(out, "'%s %.*s'} } } (write {id} for the id of an "
 	    "object). ", gateway_method(q->request), (int)strcspn(path, "?'"),
 	    path);
+	(void)buf_puts(out, "If it is paid, add a provider that has this path "
+	    "as its submit.url, and a kind for it; see provider.conf(5). ");
 }
 
 /* Whether the account of a kind has the path; ret is its route then. */

@@ -39,6 +39,7 @@ def make_kinds():
         ),
         "gemini": account("gemini", "gemini", "/v1beta"),
         "pred": account("pred", "replicate", "/api/v1"),
+        "eleven": account("eleven", "elevenlabs", "/v1"),
         "queue": account("queue", "fal", ""),
     }
 
@@ -252,6 +253,18 @@ class Routing(TestCase):
             self.assertEqual(v.sql(f"SELECT kind FROM payonce.generation_task WHERE id = {task}"), name)
         self.reached("/work/v1" + CHAT, body, key)
         self.assertEqual(self.gateway.call("/home/v1" + CHAT, body, key).status, 422)
+
+    def test_elevenlabs_free_paths_are_relayed_and_a_paid_one_is_explained(self):
+        self.start("eleven")
+        seen = v.script((200, v.JSON, {}))
+        free = ("/v1/music/plan", {"prompt": "a waltz"}), ("/v2/voices?search=a", None), ("/v1/voices", None)
+        for path, body in free:
+            response = self.gateway.call("/eleven" + path, body)
+            self.assertEqual((response.status, response.headers["x-payonce-task"]), (200, None))
+        response = self.gateway.call("/eleven/v1/speech-to-text", {})
+        self.assertEqual(response.status, 404)
+        self.assertIn(b"If it is paid, add a provider that has this path as its submit.url", response.body)
+        self.assertEqual([request.path for request in seen], [path for path, _ in free])
 
     def test_passed_calls(self):
         other = KINDS["home"].replace(v.VENDOR, "http://127.0.0.1:%d" % v.free_port())

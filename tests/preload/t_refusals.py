@@ -100,10 +100,10 @@ class Shared(Case):
 
     def test_a_limit_admits_uploads_and_settings(self):
         mistral, eleven = {"Authorization": "Bearer $MISTRAL_API_KEY"}, {"xi-api-key": "$ELEVENLABS_API_KEY"}
-        paths = "voices/add", "voices/v/settings/edit", "pronunciation-dictionaries/add-from-rules"
+        paths = "voices/add", "voices/v/settings/edit", "pronunciation-dictionaries/add-from-rules", "music/plan"
         targets = [("https://api.mistral.ai/v1/files", mistral)]
         targets += [(f"https://api.elevenlabs.io/v1/{path}", eleven) for path in paths]
-        text = script(["urllib"], *([url, key, {"name": "tag-upload-"}] for url, key in targets))
+        text = script(["urllib"], *([url, key, {"name": "tag-upload-", "text": "a"}] for url, key in targets))
         for _ in range(2):
             self.go(text, [200] * len(targets), *LIMIT)
             self.assertEqual(len(keys_at("upload")), len(targets))

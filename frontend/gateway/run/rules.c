@@ -143,6 +143,14 @@ begin_former(struct call *c, const PGresult *res)
 		begin_paid(c, res, "0");
 }
 
+/* Whether a free POST is also costless, so that a rerun gets its response. */
+static bool
+needs_replay(const struct call *c)
+{
+	return c->run.serves_all && is_costless(c) &&
+	    evhttp_request_get_command(c->caller.request) == EVHTTP_REQ_POST;
+}
+
 static void
 begin_free(struct call *c, const PGresult *res)
 {
@@ -187,7 +195,8 @@ on_rules(void *arg, const PGresult *res)
 		refuse_path(c);
 	else if (c->type == CALL_PAID)
 		begin_paid(c, res, db_text(res, 0, "price"));
-	else if (db_bool(res, 0, "was_recorded") && !c->route.is_unlisted)
+	else if (!c->route.is_unlisted &&
+	    (db_bool(res, 0, "was_recorded") || needs_replay(c)))
 		begin_former(c, res);
 	else
 		begin_free(c, res);
