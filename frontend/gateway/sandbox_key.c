@@ -1,9 +1,9 @@
 /*
  * sandbox_key.c - admits the key that `payonce sandbox` prints.
  *
- * Unlike the other keys that a sandbox takes, it may order local kinds and set
- * customers' limits, and it stays valid when clients are added.  It makes no
- * other key necessary.
+ * Unlike the other keys that a sandbox takes, it may order local kinds, set
+ * customers' limits and decide about its parked tasks, and it stays valid when
+ * clients are added.  It makes no other key necessary.
  */
 #include <string.h>
 
@@ -51,6 +51,7 @@ grant_rights(struct conf *conf, const char *name)
 	struct conf_client *client =
 	    (struct conf_client *)conf_find_client(conf, name);
 
+	client->may_decide = true;
 	if (client->max_limit == NULL)
 		client->max_limit = mem_strdup(MAX_LIMIT);
 	if (conf->mock_port == 0)

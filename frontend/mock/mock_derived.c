@@ -8,6 +8,7 @@
 
 #include "common/mem.h"
 #include "common/scope.h"
+#include "common/text.h"
 #include "frontend/mock/derived/derived.h"
 #include "frontend/mock/mock.h"
 
@@ -201,6 +202,27 @@ follow(struct conn *conn, struct row *row, const struct order *o)
 	send_stage(conn, row, *o, !is_result);
 }
 
+/* OpenRouter's SDK does not follow a clip's link, but asks for its content. */
+static bool
+asks_for_content(const struct conn *conn, const struct row *row)
+{
+	return conn->req.step[0] == '\0' && stage_of(row) == STAGE_DONE &&
+	    strcmp(conn->req.method, "GET") == 0 &&
+	    text_is_same(strrchr(conn->req.path, '/'), "/content");
+}
+
+static void
+send_content(struct conn *conn, const struct row *row)
+{
+	SCOPED_BUF struct buf file = { .max = BODY_MAX };
+
+	if (file_put(&file, row, 0) != 0)
+		conn_drop(conn, true);
+	else
+		answer_send(conn, 200, file_type(row), NULL, buf_head(&file),
+		    buf_left(&file));
+}
+
 void
 derived_route(struct conn *conn)
 {
@@ -214,6 +236,8 @@ derived_route(struct conn *conn)
 	    strcmp(req->step, "quote") == 0)) {
 		status_put_prepared(&r, p);
 		send_json(conn, &r);
+	} else if (row != NULL && asks_for_content(conn, row)) {
+		send_content(conn, row);
 	} else if (row != NULL && order_of(row, &o)) {
 		follow(conn, row, &o);
 	} else if (req->step[0] == '\0' && strcmp(req->method, "GET") == 0) {

@@ -5,6 +5,7 @@
  * URL or a list; outputs vanish after a time (data_removed); the bill is
  * only a number of seconds.  A second costs 1.
  */
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -100,6 +101,14 @@ replicate_route(struct conn *conn)
 	struct buf body;
 	int status = 200;
 
+	/* The Python SDK reads a version's schema before it runs it. */
+	if (tail != NULL && strcmp(method, "GET") == 0 &&
+	    fnmatch("models/*/*/versions/*", tail, FNM_PATHNAME) == 0) {
+		answer_json(conn, 200, NULL, "{\"id\":\"\",\"created_at\":"
+		    "\"2026-01-01T00:00:00Z\",\"cog_version\":\"0.16.0\","
+		    "\"openapi_schema\":{}}");
+		return;
+	}
 	if (tail != NULL && strncmp(tail, "predictions/", 12) == 0) {
 		tail += 12;
 		rest = strchrnul(tail, '/');
@@ -189,7 +198,8 @@ replicate_put(struct buf *out, const struct conn *conn, struct row *row,
 	if (rc == 0 && has_id)
 		rc = replicate_put_urls(out, conn, row, view->is_foreign);
 	if (rc == 0)
-		rc = buf_printf(out, "\"model\":\"%s\",\"status\":\"%s\","
+		rc = buf_printf(out, "\"model\":\"%s\",\"version\":\"\","
+		    "\"status\":\"%s\","
 		    "\"error\":%s,\"logs\":\"\",\"data_removed\":%s,"
 		    "\"output\":", row->model,
 		    words_put_case(script_of(row)->word_case,

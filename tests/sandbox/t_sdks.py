@@ -6,9 +6,11 @@ import os
 import re
 import subprocess
 import unittest
+import urllib.error
 import urllib.request
 
 import anthropic
+import replicate
 from google import genai
 from harness import offline, processes, testcase
 from harness.installation import SOURCES
@@ -109,9 +111,38 @@ class Sdks(TestCase):
             with urllib.request.urlopen(urllib.request.Request(f"{box.url}/openrouter/v1{path}", body, headers)) as got:
                 return got.read(), got.headers["x-payonce-task"]
 
-        job, task = ask("/videos", b'{"model": "google/veo-3.1", "prompt": "a fox", "mock": {"latency_ms": 0}}')
-        box.ended(task)
-        self.assertEqual(ask(f"/videos/{json.loads(job)['id']}/content?index=0")[0][4:8], b"ftyp")
+        # Until the task has its own copy, the request is relayed to the mock.
+        for is_saved in False, True:
+            with self.subTest(is_saved=is_saved):
+                order = {"model": "google/veo-3.1", "prompt": f"a fox {is_saved}", "mock": {"latency_ms": 0}}
+                job, task = ask("/videos", json.dumps(order).encode())
+                if is_saved:
+                    box.ended(task)
+                self.assertEqual(ask(f"/videos/{json.loads(job)['id']}/content?index=0")[0][4:8], b"ftyp")
+
+    def test_replicate(self):
+        client = replicate.Client(api_token="any", base_url=f"{box.url}/replicate")
+        for model in "black-forest-labs/flux-schnell", "ann/picture:" + "a" * 64:
+            with self.subTest(model):
+                (picture,) = client.run(model, input={"prompt": "a fox", "mock": {"latency_ms": 0}})
+                self.assertEqual(picture.read()[:4], b"\x89PNG")
+
+    def test_the_printed_key_may_decide(self):
+        def ask(path, body, key=box.key):
+            headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json", "Idempotency-Key": key}
+            request = urllib.request.Request(f"{box.url}/payonce/v1{path}", json.dumps(body).encode(), headers)
+            try:
+                with urllib.request.urlopen(request) as response:
+                    return json.load(response)
+            except urllib.error.HTTPError as error:
+                with error:
+                    return {"status": error.code}
+
+        for key, status in (box.key, "FAILED"), ("any", 403):
+            order = {"kind": "direct", "model": "a/b", "input": {"mock": {"submit": "drop_after_read"}}}
+            task = box.ended(ask("/tasks", order, key)["id"])
+            decision = {"action": "failed", "attempt": task["attempt"], "actor": "ann"}
+            self.assertEqual(ask(f"/tasks/{task['id']}/resolve", decision, key)["status"], status)
 
     def test_anthropic(self):
         client = anthropic.Anthropic(api_key="any", base_url=f"{box.url}/anthropic", max_retries=0)
