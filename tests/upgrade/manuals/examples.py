@@ -55,7 +55,7 @@ def order_in_a_transaction(m, text):
     same((len(m.tasks()), len(m.charges())), (1, 1))
 
 
-@example(r"\Apsql .* <<'END'\n.*order-17", r'\Apsql .* "SELECT status, result', r'^\{"output"')
+@example(r"\Apsql .* <<'END'\n.*order-7f3a9c", r'\Apsql .* "SELECT status, result', r'^\{"output"')
 def order_and_result(m, text, read, shape):
     def sh(script):
         return m.sh(f"PAYONCE_DATABASE=payonce\n{script}")
@@ -127,7 +127,12 @@ def job_and_render_by_hand(m, job, command, by_hand):
     same((m.sh(f"{size} out/clip.mp4"), len(m.charges())), ("640,360\n", 3))
 
 
-@example(r'\A"clip": +\{"kind": "scene"')
+MAY_FAIL = """"clip":  {"kind": "scene", "input": {…}, "attempts": 3},
+    "voice": {"kind": "voice", "input": {…}, "optional": true},
+    "film":  {"kind": "mux", "after": ["clip", "voice"]}"""
+
+
+@example(Described("doc/SQL.md", "An `optional` step that fails ends `FAILED`, but counts as done", MAY_FAIL))
 def steps_that_may_fail(m, steps):
     m.start("""kind scene { provider = fal  model = "fal-ai/veo3" }
         kind voice { command = {"/bin/false"} }
@@ -137,6 +142,27 @@ def steps_that_may_fail(m, steps):
     processes.wait(lambda: all(task["finished_at"] for task in m.tasks()), "the steps")
     same({t["step"]: t["status"] for t in m.tasks()}, {"clip": "SUCCEEDED", "voice": "FAILED", "film": "SUCCEEDED"})
     same(len(m.charges()), 1)
+
+
+def expire_steps(m):
+    m.db.execute("UPDATE payonce.generation_task SET start_by = now() WHERE status = 'PENDING' AND start_by > now()")
+
+
+@example(r"\Apsql .* <<'END'\n.*order-c41e08", r'\A"picture": .*start_within')
+def deadline_and_fallback(m, order, steps):
+    def ends(count):
+        processes.wait(lambda: sum(bool(task["finished_at"]) for task in m.tasks()) == count, "the steps")
+        return {task["step"]: task["reason"] or task["status"] for task in m.tasks()[-2:]}
+
+    m.start('kind spare { provider = fal  model = "fal-ai/flux/dev" }')
+    for _ in range(2):
+        m.sh(f"PAYONCE_DATABASE=payonce\n{order}")
+    same(ends(2), {"owl": "SUCCEEDED", "spare": "not_needed"})
+    m.sh("payonce hold picture --note test")
+    job = {"steps": json.loads("{%s}" % steps.replace("…", '"prompt": "a fox"'))}
+    m.db.execute("SELECT payonce.enqueue_job(%s)", job)
+    expire_steps(m)
+    same((ends(4), len(m.charges())), ({"picture": "expired", "spare": "SUCCEEDED"}, 2))
 
 
 def order_of_a_link(version):
@@ -227,7 +253,8 @@ def in_sandbox(m, start, environment):
 @example(*SANDBOX, r"\Acurl \$PAYONCE_URL/openai")
 def chat_in_the_sandbox(m, start, environment, call):
     with in_sandbox(m, start, environment) as sh:
-        has(sh(call), '"choices"')
+        for _ in range(2):
+            has(sh(call), '"choices"')
     same(len((m.dir / "box/ledger.jsonl").read_text().splitlines()), 1)
 
 
@@ -292,17 +319,37 @@ def client_rights(m, text):
     m.task(1)
 
 
-@example(SANDBOX[0], r"\Aapi=")
-def task_api(m, start, text):
+def matches_sample(found, sample):
+    """A sample omits members, and its texts with an ellipsis and its numbers vary."""
+    if isinstance(sample, dict):
+        for key in sample.keys() - {"…"}:
+            matches_sample(found[key], sample[key])
+    elif isinstance(sample, list):
+        for pair in zip(found, sample, strict=True):
+            matches_sample(*pair)
+    elif isinstance(sample, str):
+        has(found, "^" + ".*".join(map(re.escape, sample.split("…"))) + "$")
+    else:
+        assert type(found) is type(sample) or {type(found), type(sample)} == {int, float}, (found, sample)
+
+
+@example(SANDBOX[0], r"\Aapi=", r'\A\{"id": 1, .*/tasks/1', r'\A\{"id": 1, .*/jobs/1', r'\A\{"type": "urn:payonce')
+def task_api(m, start, text, *samples):
     """The sandbox takes whichever port is free."""
+    job = json.dumps({"steps": {"still": {"kind": "image", "input": {"prompt": "a fox"}}}})
     with in_sandbox(m, start, "") as sh:
         url = processes.wait(lambda: re.search(r"PAYONCE_URL=(\S+) ", (m.dir / "log").read_text()), "its address")[1]
         m.write(".calls", text.replace("http://127.0.0.1:8780", url))
         m.write(".ready", f"curl -fs {url}/readyz || true")
         processes.wait(lambda: sh(". ./.ready"), "its gateway")
         has(sh(". ./.calls; . ./.calls"), '"status": ?"SUCCEEDED"')
+        api = f"curl -s {url}/payonce/v1"
+        sh(f"{api}/jobs -H 'Idempotency-Key: job' -d '{job}'")
+        reuse = """tasks -H 'Idempotency-Key: order-7f3a9c' -d '{"kind": "image", "input": {"prompt": "an owl"}}'"""
+        for call, sample in zip(("tasks/1", "jobs/1?wait=60", reuse), samples, strict=True):
+            matches_sample(json.loads(sh(f"{api}/{call}")), json.loads(sample.replace("http://127.0.0.1:8780", url)))
     same((m.dir / "fox.png").read_bytes(), (m.dir / "box/state/artifacts/1.1/0.png").read_bytes())
-    same(len((m.dir / "box/ledger.jsonl").read_text().splitlines()), 1)
+    same(len((m.dir / "box/ledger.jsonl").read_text().splitlines()), 2)
 
 
 @example(r"\Agateway \{ public_url")
@@ -376,6 +423,16 @@ def template_and_predicate(m, body, predicate):
     same([(body["max_tokens"], body["model"]) for _, body in m.vendors.requests("/account")], [(5, "m1"), (1000, "m1")])
 
 
+@example("^provider fal_agency")
+def two_accounts(m, text):
+    m.write("secrets/fal_agency", "key-of-agency")
+    m.start(f'provider fal {{ base = "{m.vendors.url}/fal" }}\n{text}')
+    for kind, key in ("agency_clip", "key-of-agency"), ("image", "key-of-fal"):
+        m.vendors.reset()
+        m.buy(kind)
+        same({headers["Authorization"] for _, headers, _ in m.vendors.seen}, {f"Key {key}"})
+
+
 @example("^provider local")
 def local_model(m, text):
     m.call_as_client()
@@ -423,6 +480,17 @@ def customer_limit(m, text):
     m.start()
     m.sh(text)
     has(m.sh(text.partition(" --limit")[0]), r"\$50\.00")
+
+
+@example(r"\Apayonce cost --by customer")
+def costs_of_last_month(m, text):
+    m.start()
+    for customer in "ann", "bob":
+        m.buy("image", None, f", customer => '{customer}'")
+    m.db.execute("UPDATE payonce.spend_day SET day = day - interval '1 month' WHERE customer = 'ann'")
+    output = m.sh(text)
+    has(output, r"^ *ann .*\$0\.03")
+    assert "bob" not in output, output
 
 
 @example("^payonce prices import")

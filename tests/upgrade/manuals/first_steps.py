@@ -1,8 +1,11 @@
 """Released examples of a first service: the README's trial in a sandbox, and OWN-API.md."""
 
 import json
+import os
+import shutil
+import unittest
 
-from harness import processes, tutorial
+from harness import account, processes, tutorial
 from mocks import own_api_vendor as acme
 
 from .examples import SANDBOX, example, file_of, has, in_sandbox, same
@@ -13,6 +16,19 @@ MEDIA = {
     "motion": ("color", "motion.mp4"),
     "voice": ("sine", "voice.wav"),
 }
+
+DRAW = """const { OPENAI_BASE_URL, OPENAI_API_KEY } = process.env;
+const response = await fetch(`${OPENAI_BASE_URL}/images/generations`, { method: "POST",
+  headers: { authorization: `Bearer ${OPENAI_API_KEY}` }, body: '{"model": "gpt-image-2", "prompt": "a fox"}' });
+console.log("pictures:", (await response.json()).data.length);
+"""
+
+
+def with_node():
+    """A line that puts Node.js on a script's PATH."""
+    if not (node := shutil.which("node")):
+        raise unittest.SkipTest("needs Node.js")
+    return f"PATH=$PATH:{os.path.dirname(node)}\n"
 
 
 def charges_in(m):
@@ -29,6 +45,43 @@ def lost_responses_in_the_sandbox(m, start, environment, image, clip):
         sh(image + clip)
         processes.wait(lambda: statuses() == ["OUTCOME_UNKNOWN"] * 2, "two parked tasks")
     same(charges_in(m), ["drop_after_read"] * 2)
+
+
+@example(*SANDBOX, r"\Apayonce run trial")
+def program_in_the_sandbox(m, start, environment, run):
+    run = with_node() + run
+    m.write("draw.mjs", DRAW)
+    with in_sandbox(m, start, environment) as sh:
+        for counts in (0, 1), (1, 0):
+            output = sh(run)
+            has(output, "^pictures: 1$")
+            same(account.counts(output), counts)
+    same(charges_in(m), ["ok"])
+
+
+@example(*SANDBOX, r'\Aimport .* from "@ai-sdk/fal"')
+def clip_of_vercels_sdk(m, start, environment, program):
+    run, modules = with_node() + "node clip.mjs", os.environ.get("NODE_PATH", "")
+    if not os.path.isdir(f"{modules}/@ai-sdk/fal"):
+        raise unittest.SkipTest("NODE_PATH has no AI SDK; see .ci/install")
+    (m.dir / "node_modules").symlink_to(modules)
+    m.write("clip.mjs", program + "console.log(video.mediaType);")
+    with in_sandbox(m, start, environment) as sh:
+        has(sh(run), "^video/mp4$")
+    same(charges_in(m), ["ok"])
+
+
+@example(*SANDBOX, r"\Acurl .*/_mock/outage")
+def vendor_taken_down(m, start, environment, commands):
+    def status(task):
+        return json.loads(sh(f"payonce show {task} --json || true"))["status"]
+
+    down, up = commands.replace("/tmp/shop", "$PWD/box").splitlines()
+    with in_sandbox(m, start, environment) as sh:
+        sh(f"{down}; payonce enqueue image {{}}; payonce enqueue speech {{}} --wait")
+        processes.wait(lambda: status(1) == "OUTCOME_UNKNOWN", "the task to park")
+        sh(f"{up}; payonce enqueue image {{}} --wait")
+    same(charges_in(m), ["ok"] * 2)
 
 
 def describe_acme(m, provider):

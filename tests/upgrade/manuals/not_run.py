@@ -10,7 +10,9 @@ NOT_RUN = {
         "┌─ socket ─",
     ],
     "output for people, whose layout is no interface": [
-        "PAYONCE SAYS",
+        r"\A24 tasks, 30 kills",
+        r"\AKIND +WAITING +PENDING",
+        r"\A#4 +image .* parked",
     ],
     "it builds, tests or benchmarks a checkout, as CI does": [
         r"^\./quickstart",

@@ -6,6 +6,8 @@ Beside the code blocks, these use the options that the same pages describe in th
 import json
 import re
 
+from mocks.server import Scripted
+
 from .examples import example, has, same
 from .laptop import PROGRAM, Laptop, home
 
@@ -78,6 +80,18 @@ def cached_state(m, text):
         for count, key, buys, status in (1, home.KEY, 1, 0), (1, None, 0, 0), (2, None, 0, 1), (2, home.KEY, 1, 0):
             prompts(user, count)
             user.do(f"mkdir -p cache; rm -rf state\n{text}", buys, status, OPENAI_API_KEY=key)
+
+
+@example(r"\Apayonce batch elevenlabs")
+def voice_of_each_row(m, text):
+    vendor = Scripted(lambda _: (200, {"content-type": "audio/mpeg"}, b"ID3 speech"))
+    with Laptop(m) as user:
+        user.write("dialogue.csv", "Voice,Line\nann,Hi\nbob,Ho\n")
+        user.write("loopback.conf", f'provider elevenlabs {{ base = "{vendor.url}/v1"  key_hosts = {{}} }}')
+        for _ in range(2):
+            user.do(f"{text.strip()} --settings loopback.conf --yes --json", ELEVENLABS_API_KEY="made-up-key")
+    spoken = [(r.path, json.loads(r.body)["text"]) for r in vendor.seen if r.method == "POST"]
+    same(sorted(spoken), [("/v1/text-to-speech/ann", "Hi"), ("/v1/text-to-speech/bob", "Ho")])
 
 
 @example(r"\Apayonce batch gpt.*--half-price")

@@ -8,7 +8,7 @@ from mocks.photo_vendor import PhotoVendor
 from mocks.server import Scripted
 
 from . import released
-from .examples import bearer, example, same
+from .examples import bearer, example, expire_steps, same
 
 SETTINGS = r"\Akind portrait"
 SHOP_IN_PYTHON = r"^from payonce_client import Payonce"
@@ -125,6 +125,48 @@ def shop_with_credits(m, settings, shop, tables, orders):
             run(f"shop.buy('{order}', 'ann', shop.upload('ann', open('photo.png', 'rb').read()), 'an office')")
         processes.wait(lambda order=order: run(f"shop.advance('{order}'); print(orders.all_open())") == "[]\n", order)
     same((m.psql("SELECT credits FROM account"), len(vendor.bought)), ("3\n", 4))
+
+
+@example(SETTINGS, SHOP_IN_PYTHON, r"\Akind spare", "^from payonce_client import successful_task", r"\Aunknown \{")
+def shop_in_an_outage(m, settings, shop, spare, outage, decision):
+    def run(statement):
+        variables = f"PAYONCE_URL=http://{m.gateway} PAYONCE_KEY={key}"
+        return m.sh(f'{variables} python3 -B -c "import outage, shop; {statement}"')
+
+    def buy_despite_an_error(order):
+        """Returns its first step."""
+        errors.append((503, {}, "Unavailable"))
+        run(f"outage.buy('{order}', 'ann', shop.upload('ann', open('photo.png', 'rb').read()), 'an office')")
+        return [task for task in m.tasks() if task["step"] == "portrait"][-1]
+
+    def delivered_step(task):
+        return processes.wait(
+            lambda: run(f"print((outage.picture({task['job_id']}) or dict()).get('step', ''), end='')")
+        )
+
+    vendor, errors = PhotoVendor(), []
+    vendor.script = lambda r: errors.pop() if errors and r.path.startswith("/fal-ai") else vendor.answer(r)
+    m.write("shop.py", shop)
+    m.write("outage.py", outage)
+    m.write("orders.py", released.read("tests/application/clients/orders.py"))
+    m.write("photo.png", "").write_bytes(PHOTO)
+    settings = re.sub("(?m)^(client|webhook|gateway) .*", "", settings) + spare
+    settings += vendor.settings().replace("cost {", "cost { price = {}")
+    m.configure(settings, kinds={})
+    key = m.add_client("shop")
+    m.start()
+    for order in installed_clients(m, "clients/python/payonce_client", "payonce_client"):
+        task = m.task(buy_despite_an_error(order)["id"], "OUTCOME_UNKNOWN")
+        m.sh("payonce hold portrait --note test")
+        run(f"[outage.decide('ann', {task['id']}, 1, 'requeue') for _ in range(2)]")
+        expire_steps(m)
+        same(delivered_step(task), "spare")
+        m.sh("payonce release portrait")
+    m.stop()
+    m.configure(settings + decision, kinds={})
+    m.start()
+    same(delivered_step(buy_despite_an_error("decided")), "portrait")
+    same((len(vendor.bought), len(m.charges())), (1, 2))
 
 
 @example(r"\Aawait payonce.setCustomerLimit")
