@@ -15,6 +15,8 @@ kill_old
 sql 'GRANT EXECUTE ON FUNCTION payonce.count_open TO analyst;
 	GRANT EXECUTE ON FUNCTION payonce.silent_sender, payonce.carrier_of, payonce.task_cause,
 		payonce.has_free_step, payonce.unwanted, payonce.parked_explanation TO guest'
+is "the guest's view before the upgrade" "$(sql 'SET ROLE guest; SELECT count(advice)
+	FROM advice')" 1
 refuse_to_serve
 upgrade '^function_set'
 finish_new
