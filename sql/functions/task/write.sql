@@ -71,9 +71,92 @@ BEGIN
 	END IF;
 END $$;
 
--- p_changes is a list of payonce.change, whose members migrations/*-transitions.sql
--- explains.  Returns the tasks whose row has the wanted effect, and with is_busy those
--- that the caller must try again.
+-- Runs each operation that the list has, and returns their transitions.  The mark is last, so that
+-- its lease is checked close to the commit.
+CREATE OR REPLACE FUNCTION payonce.write_operations(p_owner text, p_changes payonce.change[],
+    p_ops text[], p_now timestamptz, p_over_budget bigint[], p_reserved jsonb)
+RETURNS payonce.transition[] LANGUAGE plpgsql AS $$
+DECLARE
+	v_host	text := payonce.host_of(p_owner);
+	v_made	payonce.transition[];
+BEGIN
+	IF 'record' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_record(p_changes, p_now));
+	END IF;
+	IF 'result' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_result(p_changes, p_now, v_host));
+	END IF;
+	IF 'progress' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_progress(p_changes));
+	END IF;
+	IF 'done' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_done(p_changes, p_now, v_host));
+	END IF;
+	IF 'release' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_release(p_changes, p_now, v_host));
+	END IF;
+	IF 'reject' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_reject(p_changes, p_now));
+	END IF;
+	IF 'fail' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_fail(p_changes, p_now));
+	END IF;
+	IF 'try_again' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_try_again(p_changes, p_now, v_host));
+	END IF;
+	IF 'park' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_park(p_changes, p_now));
+	END IF;
+	IF 'expire' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_expire(p_changes, p_now));
+	END IF;
+	IF 'mark' = ANY (p_ops) THEN
+		v_made := v_made || ARRAY(SELECT payonce.write_mark(p_changes, p_now, p_owner,
+		    p_over_budget, p_reserved));
+	END IF;
+	RETURN v_made;
+END $$;
+
+-- Does what follows from a list's transitions for other tasks, budgets and kinds.  p_won has the
+-- tasks whose change is on their row, and p_accepted and p_ended some of those.
+CREATE OR REPLACE FUNCTION payonce.after_write(p_host text, p_changes payonce.change[], p_ops text[],
+    p_won bigint[], p_accepted bigint[], p_ended bigint[], p_has_callback boolean,
+    p_has_budgets boolean, p_has_reserved boolean) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+	IF p_has_callback THEN
+		PERFORM payonce.expect_callbacks(p_changes, p_won);
+	END IF;
+	IF 'park' = ANY (p_ops) THEN
+		PERFORM payonce.withdraw_entered_ids(p_won);
+		PERFORM payonce.apply_callbacks(p_host, ARRAY(SELECT c.id FROM unnest(p_changes) c));
+	END IF;
+	IF p_has_budgets THEN
+		PERFORM payonce.resume_reserved(ARRAY(SELECT c.id FROM unnest(p_changes) c));
+	END IF;
+	IF p_accepted IS NOT NULL THEN
+		PERFORM payonce.note_shared_ids(p_host, p_accepted);
+	END IF;
+	IF p_ended IS NOT NULL THEN
+		-- Under the budgets' lock, no child is waited for.
+		PERFORM payonce.settle_soon(p_host, p_ended, NOT p_has_reserved)
+		  WHERE EXISTS (SELECT FROM payonce.task_dep d WHERE d.parent = ANY (p_ended));
+	END IF;
+	IF EXISTS (SELECT FROM payonce.kind_hold h WHERE h.probe_task = ANY (p_won)) THEN
+		PERFORM payonce.settle_probes();
+	END IF;
+	IF 'done' = ANY (p_ops) THEN
+		PERFORM payonce.note_collected(p_ended) WHERE EXISTS (SELECT FROM payonce.missed_result);
+	END IF;
+	IF 'park' = ANY (p_ops) THEN
+		PERFORM payonce.hold_for_results(p_host, p_won);
+		PERFORM payonce.refresh_corrections();
+		PERFORM payonce.resend(p_won, false);
+	END IF;
+END $$;
+
+-- Writes a list of changes in one commit, and returns the tasks whose row has the wanted effect.
+-- With is_busy, the caller must try again.  migrations/*-transitions.sql explains a change.
 CREATE OR REPLACE FUNCTION payonce.write(p_owner text, p_changes json)
 RETURNS TABLE (id bigint, is_busy boolean)
 LANGUAGE plpgsql SECURITY DEFINER
@@ -144,41 +227,8 @@ BEGIN
 		END IF;
 	END IF;
 
-	-- 3. The operations.  The mark is last, so its lease is checked close to the commit.
-	IF 'record' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_record(v_changes, v_now));
-	END IF;
-	IF 'result' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_result(v_changes, v_now, v_host));
-	END IF;
-	IF 'progress' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_progress(v_changes));
-	END IF;
-	IF 'done' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_done(v_changes, v_now, v_host));
-	END IF;
-	IF 'release' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_release(v_changes, v_now, v_host));
-	END IF;
-	IF 'reject' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_reject(v_changes, v_now));
-	END IF;
-	IF 'fail' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_fail(v_changes, v_now));
-	END IF;
-	IF 'try_again' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_try_again(v_changes, v_now, v_host));
-	END IF;
-	IF 'park' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_park(v_changes, v_now));
-	END IF;
-	IF 'expire' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_expire(v_changes, v_now));
-	END IF;
-	IF 'mark' = ANY (v_ops) THEN
-		v_made := v_made || ARRAY(SELECT payonce.write_mark(v_changes, v_now, p_owner,
-		    v_over_budget, v_reserved));
-	END IF;
+	-- 3. The operations.
+	v_made := payonce.write_operations(p_owner, v_changes, v_ops, v_now, v_over_budget, v_reserved);
 
 	-- 4. Their events.
 	WITH events AS (
@@ -206,35 +256,8 @@ BEGIN
 	IF 'release' = ANY (v_ops) AND v_unsendable <> '{}' THEN
 		PERFORM payonce.end_unsent(v_host, v_unsendable);
 	END IF;
-	IF v_list.has_callback THEN
-		PERFORM payonce.expect_callbacks(v_changes, v_won);
-	END IF;
-	IF 'park' = ANY (v_ops) THEN
-		PERFORM payonce.withdraw_entered_ids(v_won);
-		PERFORM payonce.apply_callbacks(v_host, ARRAY(SELECT c.id FROM unnest(v_changes) c));
-	END IF;
-	IF v_list.has_budgets THEN
-		PERFORM payonce.resume_reserved(ARRAY(SELECT c.id FROM unnest(v_changes) c));
-	END IF;
-	IF v_accepted IS NOT NULL THEN
-		PERFORM payonce.note_shared_ids(v_host, v_accepted);
-	END IF;
-	IF v_ended IS NOT NULL THEN
-		-- Under the budgets' lock, no child is waited for.
-		PERFORM payonce.settle_soon(v_host, v_ended, coalesce(v_reserved, '{}') = '{}')
-		  WHERE EXISTS (SELECT FROM payonce.task_dep d WHERE d.parent = ANY (v_ended));
-	END IF;
-	IF EXISTS (SELECT FROM payonce.kind_hold h WHERE h.probe_task = ANY (v_won)) THEN
-		PERFORM payonce.settle_probes();
-	END IF;
-	IF 'done' = ANY (v_ops) THEN
-		PERFORM payonce.note_collected(v_ended) WHERE EXISTS (SELECT FROM payonce.missed_result);
-	END IF;
-	IF 'park' = ANY (v_ops) THEN
-		PERFORM payonce.hold_for_results(v_host, v_won);
-		PERFORM payonce.refresh_corrections();
-		PERFORM payonce.resend(v_won, false);
-	END IF;
+	PERFORM payonce.after_write(v_host, v_changes, v_ops, v_won, v_accepted, v_ended,
+	    v_list.has_callback, v_list.has_budgets, coalesce(v_reserved, '{}') <> '{}');
 
 	RETURN QUERY SELECT unnest(v_rechecked || v_won), false;
 	IF v_list.busy IS NOT NULL THEN
