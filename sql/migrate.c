@@ -287,6 +287,10 @@ apply_functions(PGconn *conn, char **ret_error)
 	for (f = sql_functions; f->name != NULL; f++)
 		if ((rc = exec_ok(conn, f->text, f->name, ret_error)) != 0)
 			return rc;
+#ifdef PAYONCE_INJECT
+	if ((rc = exec_ok(conn, sql_strict, "strict.sql", ret_error)) != 0)
+		return rc;
+#endif
 	sql = mem_printf("%s;INSERT INTO payonce.function_set (checksum, "
 	    "installed) VALUES ('%s', " INSTALLED_SQL ") ON CONFLICT "
 	    "(checksum) DO UPDATE SET installed = EXCLUDED.installed",

@@ -26,6 +26,7 @@ extern const size_t		nmigrations;
 extern const struct sql_file	sql_functions[];	/* and comments.sql */
 extern const char		sql_rights[];
 extern const char		sql_checksum[];		/* of all the above */
+extern const char		sql_strict[];
 
 /* sql/upgrade/ */
 extern const char		sql_lock[];

@@ -16,6 +16,7 @@ libsupervisor_a_SOURCES = \
 	supervisor/db/expected.c \
 	supervisor/db/probe.c \
 	supervisor/db/probe.h \
+	supervisor/db/receipt_list.c \
 	supervisor/db/write.c \
 	supervisor/init.c \
 	supervisor/lease/claim.c \

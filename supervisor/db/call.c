@@ -96,8 +96,11 @@ db_call_add_buf(struct db_call *c, struct buf *b)
 {
 	size_t len = 0;
 
-	if (c != NULL)
-		call_add(c, buf_steal(b, &len));
+	if (c == NULL)
+		return;
+	if (buf_status(b) != 0)
+		c->err = buf_status(b);
+	call_add(c, buf_steal(b, &len));
 }
 
 void

@@ -3,7 +3,7 @@
  *
  * A worker writes what it sent and what came back into a file of its own, its
  * receipt, before it tells anybody.  Where it dies before the row knows, the
- * file is the only proof of what was paid.  payonce.apply_receipts() holds it
+ * file is the only proof of what was paid.  payonce.replay_receipts() holds it
  * against the row, without a lease; a receipt leaves the open folder once the
  * database has answered for it.  One that is locked belongs to a living worker,
  * and is left for a later round.  A task that the database has lost is restored
@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "common/err.h"
+#include "common/jout.h"
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/num.h"
@@ -32,15 +33,14 @@
 #define CLEAN_REST_MS	20
 #define ROUND_MAX	500
 #define ROUND_BYTES	(8u << 20)	/* of results, when it holds one */
-
-#define NCOLUMNS	17
+#define LIST_MAX	((size_t)512 << 20)
 
 /* One walk over the receipts, told to the database in batches: a round. */
 struct receipts {
 	struct super		*super;
 	void			(*fn)(struct super *, bool, size_t);
 	struct receipt_walk	*walk;
-	struct array		 columns[NCOLUMNS];
+	struct buf		 list;		/* of this batch, as JSON */
 	size_t			 count;		/* in this batch */
 	size_t			 singly;	/* that many go one by one */
 	int64_t			 task;		/* the last one gathered */
@@ -59,17 +59,6 @@ static void	receipts_clean(struct super *);
 static void	receipts_orphan(struct receipts *, int64_t task, int attempt);
 static void	report_aside(struct super *, const char *name, const char *what,
 		    size_t *told);
-
-static void
-put_words(struct array *a, const char *s)
-{
-	char *clean = s != NULL ? array_clean(s, strlen(s)) : NULL;
-
-	if (s != NULL && clean == NULL)
-		a->err = PO_ENOMEM;
-	array_put_text(a, clean);
-	mem_free(clean);
-}
 
 static bool
 is_refused(const struct receipts *r, int64_t task, int64_t attempt)
@@ -92,24 +81,12 @@ deadline_s_of(const struct conf *conf, const struct receipt_facts *f)
 static void
 put_facts(struct receipts *r, const struct receipt_facts *f, const char *class)
 {
-	const char *const exact[] = { f->request_id, f->poll_url,
-	    f->result_url, f->cancel_url, f->result, f->cost, f->currency };
-	bool is_bare = is_refused(r, f->task, f->attempt);
-	struct array *col = r->columns;
-	size_t i = 0;
+	const struct receipt_facts bare = { .task = f->task,
+	    .created_us = f->created_us, .attempt = f->attempt,
+	    .token = f->token, .intent_s = f->intent_s };
 
-	array_put_i64(col++, f->task);
-	array_put_i64(col++, f->attempt);
-	array_put_text(col++, class);
-	for (i = 0; i < sizeof(exact) / sizeof(exact[0]); i++)
-		array_put_text(col++, is_bare ? NULL : exact[i]);
-	put_words(col++, is_bare ? NULL : f->reason);
-	put_words(col++, is_bare ? NULL : f->detail);
-	array_put_i64(col++, deadline_s_of(r->super->conf, f));
-	array_put_i64(col++, f->created_us);
-	array_put_i64(col++, f->token);
-	array_put_text(col++, is_bare ? NULL : f->order);
-	array_put_i64(col++, f->intent_s);
+	db_put_receipt(&r->list, is_refused(r, f->task, f->attempt) ? &bare : f,
+	    class, deadline_s_of(r->super->conf, f));
 }
 
 /*
@@ -376,31 +353,27 @@ send_round(struct receipts *r)
 {
 	struct super *super = r->super;
 	struct db_call *c = NULL;
-	size_t i = 0;
 
-	c = db_call_new("apply receipts", "select * from "
-	    "payonce.replay_receipts($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, "
-	    "$11, $12, $13, $14, $15, $16, $17, $18)");
+	c = db_call_new("apply receipts",
+	    "select * from payonce.replay_receipts($1, $2)");
+	jout_end_array(&r->list);
 	db_call_add_text(c, super->host);
-	for (i = 0; i < NCOLUMNS; i++)
-		db_call_add_array(c, &r->columns[i]);
+	db_call_add_buf(c, &r->list);
 	return db_call_send(super->db, &c, on_applied, r);
 }
 
 static void
 round_next(struct receipts *r)
 {
-	size_t i = 0;
 	int err = 0;
 
 	r->count = 0;
-	for (i = 0; i < NCOLUMNS; i++)
-		array_init(&r->columns[i], (size_t)256 << 20);
+	buf_init(&r->list, LIST_MAX);
+	jout_array(&r->list, NULL);
 	err = gather(r);
 	if (err == 0 && r->count > 0)
 		err = send_round(r);
-	for (i = 0; i < NCOLUMNS; i++)
-		array_done(&r->columns[i]);
+	buf_done(&r->list);
 	if (err != 0 || r->count == 0)
 		round_end(r, err);
 }

@@ -77,6 +77,7 @@ recover_take_receipt(struct task *t, struct receipt_facts *f)
 	struct report *r = &t->report;
 
 	report_done(r);
+	t->sent_s = f->intent_s;
 	r->class = f->class;
 	r->token = f->token;
 	r->request_id = f->request_id;

@@ -27,6 +27,7 @@
  * at most one write of a task is under way.
  */
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/statedir/locate.h"
@@ -524,6 +525,7 @@ static void
 permit(struct super *super, struct task *t)
 {
 	t->row.is_marked = true;
+	t->sent_s = time(NULL);
 	child_send_marked(t);
 	if (t->is_canceled)
 		tell_cancel(super, t);

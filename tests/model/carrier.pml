@@ -37,7 +37,7 @@ inline assign(to, from) {
 	to.carrier[2] = from.carrier[2]
 }
 
-/* restore_rows(), with detach_rows() */
+/* restore_rows(), with catch_up() */
 inline replay(n) {
 	if
 	:: receipt[n] ->

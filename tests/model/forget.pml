@@ -152,7 +152,7 @@ inline dead_man(h)
 }
 
 /*
- * One receipt as evidence (recollect, apply_receipts).  The newest attempt
+ * One receipt as evidence (apply_receipt, catch_up).  The newest attempt
  * stands: a row that is behind has forgotten a person's decision.  An intent
  * of another incarnation counts as sent.  A host that is told reads those
  * that are open, and those filed since its beacon: one that knows better
@@ -183,13 +183,14 @@ inline note_filed(i)
 inline apply_one(h, a)
 {
 	if
-	:: READS(h, a) && (RC(h, a) == R_ID || SENT(h, a)) && row_st !=
-	    SUBMITTED && (REACHES(a) || (a == row_att && (row_st == PENDING ||
-	    (row_st == RUNNING && !row_mark && SENT(h, a))))) ->
+	:: READS(h, a) && (RC(h, a) == R_ID || (SENT(h, a) && row_st !=
+	    SUBMITTED)) && (REACHES(a) || (a == row_att && (row_st == PENDING ||
+	    (row_st == RUNNING && !row_mark)))) ->
 		printf("receipt of host %d: attempt %d was forgotten\n", h, a);
 		row_att = a; row_mark = true; row_live = false; row_tok = 0;
 		if
-		:: row_st == PENDING -> row_st = RUNNING
+		:: row_st == PENDING || row_st == SUBMITTED ->
+			row_st = RUNNING; row_id = false
 		:: else
 		fi;
 		if

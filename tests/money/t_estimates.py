@@ -146,7 +146,7 @@ class Scaling(Case):
         task = db.execute("SELECT payonce.enqueue('clip', %s)", {"seconds": 10})
         row = "FROM payonce.generation_task t WHERE id = %s"
         self.assertEqual(db.execute(f"SELECT (payonce.resend_price(t)).cost {row}", task), "0.8")
-        db.execute("SELECT payonce.recollect('a', ARRAY[%s::bigint], '{1}', '{sent}', '{0}')", task)
+        db.execute("SELECT payonce.apply_receipts('a', %s)", json.dumps([{"id": task, "attempt": 1, "class": "sent"}]))
         self.assertEqual(db.execute(f"SELECT cost_estimated {row}", task), "0.8")
 
 

@@ -12,8 +12,8 @@ from harness.postgres import Refused
 from t_corrections import Case, Request, firm, guess, limit, quote, savepoint, unbounded, write
 
 ESTIMATE = {"cost": 0.03, "currency": "USD", "key_digest": "ours"}
-RECEIPT = """SELECT verdict FROM payonce.apply_receipts('a', ARRAY[%s::bigint], '{1}', '{submitted}', '{true-id}',
-    '{NULL}', '{NULL}', '{NULL}', '{NULL}', '{NULL}', '{NULL}', '{NULL}', '{NULL}', '{60}', '{0}', '{0}')"""
+RECEIPT = """SELECT verdict FROM payonce.apply_receipts('a', json_build_array(json_build_object(
+    'id', %s::bigint, 'attempt', 1, 'class', 'submitted', 'request_id', 'true-id', 'deadline_s', 60)))"""
 
 
 def setUpModule():

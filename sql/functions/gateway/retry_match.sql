@@ -86,8 +86,7 @@ BEGIN
 	ELSIF v.status <> 'SUCCEEDED' THEN
 		PERFORM payonce.resume_task(v_task);
 	END IF;
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason)
-	SELECT v_task, v.attempt, v.status, v.status, 'asked_again'
+	PERFORM payonce.add_event(v_task, v.attempt, v.status, 'asked_again', NULL, NULL)
 	 WHERE NOT EXISTS (SELECT FROM payonce.task_event e
 		WHERE e.task_id = v_task AND e.reason = 'asked_again');
 	RETURN true;

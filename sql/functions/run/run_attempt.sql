@@ -87,9 +87,7 @@ BEGIN
 	       task_id = CASE WHEN c.is_received THEN t.id ELSE c.task_id END
 	 WHERE c.job_id = t.job_id AND c.print = payonce.run_print_of(t.dedupe_key)
 	   AND c.n = payonce.run_n_of(t.dedupe_key);
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
-	    reason, detail, actor)
-	VALUES (t.id, t.attempt, t.status, t.status, 'given_up', p_note, p_actor);
+	PERFORM payonce.add_event(t.id, t.attempt, t.status, 'given_up', p_note, NULL, p_actor);
 	PERFORM set_config('synchronous_commit', NULL, true);
 END $$;
 
@@ -171,14 +169,13 @@ BEGIN
 	END IF;
 END $$;
 
--- --park: stops waiting for a request that was sent.  Its worker loses the lease, and
+-- Parks a request that was sent, for --park.  Its worker loses the lease, and
 -- still writes a late response to the receipt.  To repeat that changes nothing.
 CREATE OR REPLACE FUNCTION payonce.run_park(p_job bigint, p_attempt text, p_client text,
     p_which text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	t	payonce.generation_task;
 	v_id	bigint := CASE WHEN p_which ~ '^[0-9]{1,18}$' THEN p_which::bigint END;
-	v_now	timestamptz := clock_timestamp();
 BEGIN
 	SELECT * INTO t FROM payonce.generation_task u
 	 WHERE u.id = v_id AND u.job_id = p_job FOR NO KEY UPDATE;
@@ -190,21 +187,16 @@ BEGIN
 	ELSIF t.status NOT IN ('RUNNING', 'SUBMITTED') OR t.result IS NOT NULL THEN
 		RETURN;
 	END IF;
-	UPDATE payonce.generation_task u
-	   SET status = 'OUTCOME_UNKNOWN', reason = 'parked_by_user', detail = NULL,
-	       parked_at = v_now, updated_at = v_now, send_until = least(u.send_until, v_now),
-	       lease_owner = NULL, lease_expires_at = NULL,
-	       lease_token = nextval('payonce.lease_token_seq')
-	 WHERE u.id = t.id;
 	PERFORM pg_notify('payonce_park', t.lease_token::text);
 	UPDATE payonce.run_attempt a SET parked_task = t.id, parked_until = t.send_until
 	 WHERE a.attempt = p_attempt AND a.job_id = p_job AND t.status = 'RUNNING';
+	t.status := 'OUTCOME_UNKNOWN';
+	t.reason := 'parked_by_user';
+	t.detail := NULL;
+	t.send_until := least(t.send_until, clock_timestamp());
 	-- With its host named, the event tells silent_sender() that nobody has gone silent.
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason,
-	    actor, host)
-	VALUES (t.id, t.attempt, t.status, 'OUTCOME_UNKNOWN', 'parked_by_user', p_client,
-	    CASE WHEN t.lease_owner = ANY (payonce.live_hosts())
-	    THEN payonce.host_of(t.lease_owner) END);
+	PERFORM payonce.move_task(t, t.reason, NULL, CASE WHEN t.lease_owner = ANY (payonce.live_hosts())
+	    THEN payonce.host_of(t.lease_owner) END, p_client);
 END $$;
 
 -- Whether a worker may still wait for the response to a request of --park.

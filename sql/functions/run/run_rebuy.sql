@@ -107,11 +107,8 @@ BEGIN
 	IF v_cost IS NULL THEN
 		RETURN false;
 	END IF;
-	INSERT INTO payonce.past_attempt (task_id, attempt, status, reason,
-	    provider, model, submit_started_at, action, superseded_by,
-	    resend_cost, resend_scope)
-	VALUES (t.id, t.attempt, t.status, t.reason, t.provider, t.model,
-	    t.submit_started_at, 'given_up', a.rebuy_by, v_cost, payonce.run_rebuy_scope(a));
+	PERFORM payonce.keep_attempt(t, 'given_up', a.rebuy_by,
+	    p_resend_cost => v_cost, p_resend_scope => payonce.run_rebuy_scope(a));
 	PERFORM payonce.run_release_key(t, a.rebuy_by, payonce.run_rebuy_option(a));
 	RETURN true;
 END $$;

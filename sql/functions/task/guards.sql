@@ -7,9 +7,9 @@ LANGUAGE sql IMMUTABLE AS $$
 	    OR t.reason = 'not_tried' AND t.fallback_for IS NOT NULL)) IS TRUE
 $$;
 
--- The one place that knows the edges.  It also sends the notifications and withholds
--- a wrong result, so that no path to a status can forget them.  Legal edges without a
--- notification are let through by the trigger's WHEN, which costs nothing.
+-- Rejects a change of status that doc/DESIGN.md does not list.  It also sends the notifications and
+-- withholds a wrong result, so that no path to a status can forget them.  The trigger's WHEN lets
+-- legal changes without a notification through, which costs nothing.
 CREATE OR REPLACE FUNCTION payonce.task_status_guard() RETURNS trigger
 LANGUAGE plpgsql AS $$
 BEGIN
@@ -23,11 +23,11 @@ BEGIN
 	    WHEN 'SUBMITTED' THEN NEW.status IN ('SUCCEEDED', 'FAILED',
 		'CANCELED', 'OUTCOME_UNKNOWN') OR (NEW.status IN ('WAITING', 'PENDING')
 		AND payonce.is_batch_row(OLD))
-		-- The next of a step's attempts begins, or a receipt shows that it has begun.
-		OR (NEW.status IN ('WAITING', 'PENDING', 'RUNNING') AND NEW.max_attempts > 1
+		-- The next of a step's attempts begins.
+		OR (NEW.status IN ('WAITING', 'PENDING') AND NEW.max_attempts > 1
 		AND NEW.attempt > OLD.attempt) IS TRUE
-		OR (NEW.status = 'RUNNING' AND OLD.is_id_unconfirmed
-		AND NEW.attempt > OLD.attempt) IS TRUE
+		-- A receipt shows that a later attempt was sent.
+		OR (NEW.status = 'RUNNING' AND NEW.attempt > OLD.attempt AND NEW.submit_started_at IS NOT NULL)
 	    WHEN 'OUTCOME_UNKNOWN' THEN NEW.status IN ('SUBMITTED', 'PENDING',
 		'WAITING', 'FAILED', 'SUCCEEDED')
 	    ELSE false
@@ -134,8 +134,7 @@ CREATE TRIGGER task_insert_guard
 CREATE OR REPLACE FUNCTION payonce.task_requeue_guard() RETURNS trigger
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-	IF OLD.submit_started_at IS NOT NULL AND (NEW.input = '{}' OR NEW.parent_count > 0)
-	    AND current_setting('payonce.is_detaching', true) IS DISTINCT FROM 'on' THEN
+	IF OLD.submit_started_at IS NOT NULL AND (NEW.input = '{}' OR NEW.parent_count > 0) THEN
 		-- Without its input it cannot be sent.  It releases its key, so that a repeat is bought.
 		IF payonce.lacks_input(NEW.id) THEN
 			NEW.status := 'FAILED';

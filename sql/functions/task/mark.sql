@@ -49,9 +49,9 @@ BEGIN
 	RETURNING t.id, t.attempt, t.status, t.status, 'marked', t.detail, false;
 END $$;
 
--- The mark of a vendor batch: it marks the carrier and every row, or nothing.
--- write_carriers() has checked the token and locked the carrier.  The change's "rows"
--- has the bound of each row and the upload.
+-- Marks a carrier and all its rows, or nothing, and returns whether it has.  write_carriers() has
+-- checked the token and locked the carrier.  The change's "rows" has the bound of each row and
+-- the upload.
 CREATE OR REPLACE FUNCTION payonce.mark_carrier(p_owner text, b payonce.vendor_batch,
     p_change payonce.change)
 RETURNS boolean LANGUAGE plpgsql
@@ -76,7 +76,7 @@ BEGIN
 		RETURN false;
 	END IF;
 	p_change.rows := NULL;
-	-- Cheap rows reserve first, so that a dear one keeps none of them waiting.
+	-- Cheap rows reserve first, so that an expensive one keeps none of them waiting.
 	v_marks := ARRAY(SELECT jsonb_populate_record(p_change,
 		a.bound || jsonb_build_object('id', t.id,
 		'cost', k.estimate / 2, 'currency', k.currency)
@@ -110,8 +110,7 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
-	    reason, host) VALUES (c.id, c.attempt, c.status, c.status, 'marked', v_host);
+	PERFORM payonce.add_event(c.id, c.attempt, c.status, 'marked', NULL, v_host);
 	UPDATE payonce.vendor_batch o SET upload = v_rows #>> '{upload,file}'
 	 WHERE o.carrier = b.carrier;
 	PERFORM payonce.record_row_costs(v_marks, v_reserved, e.cost, e.currency);

@@ -35,16 +35,15 @@ BEGIN
 	END IF;
 END $$;
 
--- Locks the task, and raises an error unless it is at that attempt, and parked if it must be.
+-- Locks the task and returns its row.  Raises an error unless it is at that attempt, and parked if
+-- it must be.
 CREATE OR REPLACE FUNCTION payonce.resolve_lock(p_id bigint, p_attempt int, p_action text,
-    p_request_id text, p_now timestamptz) RETURNS payonce.generation_task
+    p_request_id text) RETURNS payonce.generation_task
 LANGUAGE plpgsql AS $$
 DECLARE
-	v	payonce.generation_task;
+	v	payonce.generation_task := payonce.lock_task(p_id);
 BEGIN
-	SELECT t.* INTO v FROM payonce.generation_task t
-	 WHERE t.id = p_id FOR NO KEY UPDATE;
-	IF NOT FOUND THEN
+	IF v.id IS NULL THEN
 		RAISE EXCEPTION 'payonce: there is no task %',
 		    coalesce(p_id::text, 'NULL')
 		    USING ERRCODE = 'no_data_found';
@@ -61,12 +60,10 @@ BEGIN
 	    AND v.decided_by IS NOT NULL AND v.result IS NULL
 	    AND p_request_id <> v.remote_request_id THEN
 		PERFORM pg_notify('payonce_park', v.lease_token::text);
-		UPDATE payonce.generation_task t
-		   SET status = 'OUTCOME_UNKNOWN', reason = 'resolved',
-		       parked_at = p_now, lease_owner = NULL,
-		       lease_expires_at = NULL,
-		       lease_token = nextval('payonce.lease_token_seq')
-		 WHERE t.id = v.id RETURNING t.* INTO v;
+		v.status := 'OUTCOME_UNKNOWN';
+		v.reason := 'resolved';
+		PERFORM payonce.move_task(v, 'id_replaced', NULL, NULL);
+		v := payonce.lock_task(p_id);
 	END IF;
 	IF v.status <> 'OUTCOME_UNKNOWN' AND p_action <> 'unadopt' THEN
 		RAISE EXCEPTION 'payonce: task % is %, not parked '
@@ -148,142 +145,105 @@ BEGIN
 	END IF;
 END $$;
 
--- Copies the attempt to past_attempt.  After a requeue, only that row has its cost.
-CREATE OR REPLACE FUNCTION payonce.resolve_keep_attempt(v payonce.generation_task,
-    p_action text, p_actor text, p_note text, p_cost numeric, p_currency text) RETURNS void
-LANGUAGE plpgsql AS $$
+-- Returns the task v, queued for its next attempt.
+CREATE OR REPLACE FUNCTION payonce.requeued(v payonce.generation_task)
+RETURNS payonce.generation_task LANGUAGE plpgsql AS $$
 BEGIN
-	INSERT INTO payonce.past_attempt (task_id, attempt, status, reason,
-	    detail, provider, model, own_id, idempotency_key,
-	    idempotency_expires_at, lookup_until, submit_started_at,
-	    submitted_at, remote_request_id, poll_url, result_url, cancel_url,
-	    cost_estimated, cost_actual, currency, result, action,
-	    superseded_by, note, trace_id, expected_currency, tariff,
-	    cost_announced, cost_provisional, cost_uncorrected, is_id_unconfirmed, cost_entered)
-	VALUES (v.id, v.attempt, v.status, v.reason, v.detail, v.provider,
-	    v.model, v.own_id, v.idempotency_key, v.idempotency_expires_at,
-	    v.lookup_until, v.submit_started_at, v.submitted_at,
-	    v.remote_request_id, v.poll_url, v.result_url, v.cancel_url,
-	    v.cost_estimated, CASE p_action WHEN 'requeue'
-	    THEN coalesce(p_cost, v.cost_actual) ELSE v.cost_actual END,
-	    coalesce(v.currency, p_currency), v.result, p_action,
-	    p_actor, p_note, v.trace_id, v.expected_currency,
-	    v.tariff, v.cost_announced, v.cost_provisional, v.cost_uncorrected,
-	    v.is_id_unconfirmed, p_cost);
-	PERFORM payonce.count_server_errors(ARRAY[v.id]);
+	v := payonce.at_attempt(v, v.attempt + 1);
+	-- A decision restarts the deadline, but a further attempt does not.
+	IF v.status = 'OUTCOME_UNKNOWN' THEN
+		v.start_by := NULL;
+	END IF;
+	v.status := 'PENDING';
+	v.run_at := clock_timestamp();
+	v.due := true;
+	v.requeues := 0;
+	v.cancel_requested_at := NULL;
+	v.files_host := payonce.files_host(v.kind,
+	    ARRAY(SELECT d.parent FROM payonce.task_dep d WHERE d.child = v.id),
+	    payonce.files_sent(v.step, v.input));
+	RETURN v;
 END $$;
 
--- Begins a new attempt, and returns its status.
-CREATE OR REPLACE FUNCTION payonce.resolve_requeue(v payonce.generation_task, p_note text,
-    p_now timestamptz) RETURNS payonce.task_status
-LANGUAGE plpgsql AS $$
+-- Returns the task v, ready for a poll of this request id.
+CREATE OR REPLACE FUNCTION payonce.adopted(v payonce.generation_task, p_request_id text)
+RETURNS payonce.generation_task LANGUAGE plpgsql AS $$
 DECLARE
+	v_now	timestamptz := clock_timestamp();
+BEGIN
+	IF (p_request_id = v.remote_request_id) IS NOT TRUE THEN
+		v.poll_url := NULL;
+		v.result_url := NULL;
+		v.cancel_url := NULL;
+	END IF;
+	v.is_id_unconfirmed := v.is_id_unconfirmed OR p_request_id IS DISTINCT FROM v.remote_request_id;
+	v.poll_deadline_at := v_now + CASE WHEN v.poll_deadline_at > v.submitted_at
+	    THEN v.poll_deadline_at - v.submitted_at ELSE interval '1 hour' END;
+	v.submitted_at := coalesce(v.submitted_at, v_now);
+	v.status := 'SUBMITTED';
+	-- Whoever adopts it wants it.
+	v.cancel_requested_at := NULL;
+	RETURN v;
+END $$;
+
+-- Carries out a checked decision, and returns the task's new status.  The attempt goes to
+-- past_attempt, whatever is decided.  After a requeue, only that row has its cost.
+CREATE OR REPLACE FUNCTION payonce.resolve_move(v payonce.generation_task, p_action text,
+    p_actor text, p_note text, p_request_id text, p_result jsonb, p_cost numeric, p_currency text)
+RETURNS payonce.task_status LANGUAGE plpgsql AS $$
+DECLARE
+	v_kept	payonce.generation_task := v;
 	v_to	payonce.task_status;
 BEGIN
-	UPDATE payonce.generation_task t
-	   SET status = 'PENDING', reason = 'resolved',
-	       detail = p_note, run_at = p_now, due = true,
-	       attempt = t.attempt + 1, requeues = 0, parked_at = NULL,
-	       lease_token = nextval('payonce.lease_token_seq'),
-	       lease_owner = NULL, lease_expires_at = NULL,
-	       submit_started_at = NULL, mark_token = NULL,
-	       send_until = NULL,
-	       remote_request_id = NULL, trace_id = NULL,
-	       submitted_at = NULL, poll_url = NULL, result_url = NULL,
-	       cancel_url = NULL, poll_deadline_at = NULL,
-	       own_id = NULL, idempotency_key = NULL,
-	       idempotency_expires_at = NULL, lookup_until = NULL,
-	       fetch_before = NULL, progress = NULL,
-	       progress_note = NULL, progress_code = NULL, cost_estimated = NULL,
-	       cost_actual = NULL, result = NULL, result_at = NULL,
-	       files_host = payonce.files_host(t.kind, ARRAY(
-		SELECT d.parent FROM payonce.task_dep d
-		 WHERE d.child = t.id),
-		payonce.files_sent(t.step, t.input)),
-	       decided_by = NULL, is_id_unconfirmed = NULL,
-	       -- A decision restarts the deadline, but a further attempt does not.
-	       start_by = CASE WHEN t.status <> 'OUTCOME_UNKNOWN' THEN t.start_by END,
-	       cancel_requested_at = NULL, updated_at = p_now
-	 WHERE t.id = v.id
-	-- task_requeue_guard() may choose another status.
-	RETURNING t.status INTO v_to;
+	v_kept.currency := coalesce(v.currency, p_currency);
+	IF p_action = 'requeue' THEN
+		v_kept.cost_actual := coalesce(p_cost, v.cost_actual);
+	END IF;
+	PERFORM payonce.keep_attempt(v_kept, p_action, p_actor, p_note, p_cost,
+	    nullif(p_request_id, v.remote_request_id));
+	PERFORM payonce.count_server_errors(ARRAY[v.id]);
+
+	CASE p_action
+	WHEN 'requeue' THEN
+		v := payonce.requeued(v);
+	WHEN 'adopt' THEN
+		v := payonce.adopted(v, p_request_id);
+	WHEN 'succeeded' THEN
+		v.status := 'SUCCEEDED';
+		v.result := coalesce(p_result, v.result);
+	WHEN 'failed' THEN
+		v.status := 'FAILED';
+	END CASE;
+	IF p_action <> 'requeue' THEN
+		v.remote_request_id := p_request_id;
+		v.cost_actual := coalesce(p_cost, v.cost_actual);
+		v.currency := coalesce(p_currency, v.currency);
+		v.decided_by := p_actor;
+	END IF;
+	v.reason := 'resolved';
+	v.detail := p_note;
+	PERFORM set_config('payonce.evidence', 'resolve', true);
+	v_to := (payonce.move_task(v, 'resolved_' || p_action, p_note, NULL, p_actor)).to_status;
+	PERFORM set_config('payonce.evidence', '', true);
 	-- A call is sent from its envelope, which keeps its signatures.
-	IF NOT EXISTS (SELECT FROM payonce.call c WHERE c.task_id = v.id) THEN
+	IF p_action = 'requeue' AND NOT EXISTS (SELECT FROM payonce.call c WHERE c.task_id = v.id) THEN
 		PERFORM payonce.pass_signatures(v, v.id);
 	END IF;
 	RETURN v_to;
 END $$;
 
--- Hands the task to a poll worker.
-CREATE OR REPLACE FUNCTION payonce.resolve_adopt(v payonce.generation_task, p_actor text,
-    p_note text, p_request_id text, p_cost numeric, p_currency text, p_now timestamptz)
-RETURNS void
-LANGUAGE plpgsql AS $$
+-- Updates the tasks that depend on the task p_id, whose status is now p_to.
+CREATE OR REPLACE FUNCTION payonce.resolve_propagate(p_id bigint, p_to payonce.task_status)
+RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE payonce.generation_task t
-	   SET status = 'SUBMITTED', reason = 'resolved',
-	       detail = p_note, parked_at = NULL,
-	       lease_token = nextval('payonce.lease_token_seq'),
-	       remote_request_id = p_request_id,
-	       is_id_unconfirmed = t.is_id_unconfirmed
-		OR p_request_id IS DISTINCT FROM t.remote_request_id,
-	       submitted_at = coalesce(t.submitted_at, p_now),
-	       poll_url = CASE WHEN p_request_id = t.remote_request_id
-		THEN t.poll_url END,
-	       result_url = CASE WHEN p_request_id =
-		t.remote_request_id THEN t.result_url END,
-	       cancel_url = CASE WHEN p_request_id =
-		t.remote_request_id THEN t.cancel_url END,
-	       poll_deadline_at = p_now + CASE
-		WHEN t.poll_deadline_at > t.submitted_at
-		THEN t.poll_deadline_at - t.submitted_at
-		ELSE interval '1 hour' END,
-	       cost_actual = coalesce(p_cost, t.cost_actual),
-	       currency = coalesce(p_currency, t.currency),
-	       decided_by = p_actor,
-	       -- who adopts it wants it
-	       cancel_requested_at = NULL, updated_at = p_now
-	 WHERE t.id = v.id;
-END $$;
-
--- Ends the task as SUCCEEDED or FAILED.
-CREATE OR REPLACE FUNCTION payonce.resolve_end(v payonce.generation_task,
-    p_to payonce.task_status, p_actor text, p_note text, p_request_id text, p_result jsonb,
-    p_cost numeric, p_currency text, p_now timestamptz) RETURNS void
-LANGUAGE plpgsql AS $$
-BEGIN
-	UPDATE payonce.generation_task t
-	   SET status = p_to, reason = 'resolved',
-	       detail = p_note, parked_at = NULL,
-	       lease_token = nextval('payonce.lease_token_seq'),
-	       remote_request_id = p_request_id,
-	       result = CASE p_to WHEN 'SUCCEEDED'
-		THEN coalesce(p_result, t.result)
-		ELSE t.result END,
-	       cost_actual = coalesce(p_cost, t.cost_actual),
-	       currency = coalesce(p_currency, t.currency),
-	       decided_by = p_actor, finished_at = p_now,
-	       updated_at = p_now
-	 WHERE t.id = v.id;
-END $$;
-
--- Records the event, and updates the tasks that depend on this one.
-CREATE OR REPLACE FUNCTION payonce.resolve_propagate(v payonce.generation_task,
-    p_to payonce.task_status, p_action text, p_actor text, p_note text) RETURNS void
-LANGUAGE plpgsql AS $$
-BEGIN
-	INSERT INTO payonce.task_event (task_id, attempt, from_status,
-	    to_status, reason, detail, actor)
-	VALUES (v.id, v.attempt, 'OUTCOME_UNKNOWN', p_to,
-	    'resolved_' || p_action, p_note, p_actor);
 	IF p_to = 'SUBMITTED' THEN
-		PERFORM payonce.note_shared_ids(NULL, ARRAY[v.id]);
+		PERFORM payonce.note_shared_ids(NULL, ARRAY[p_id]);
 		PERFORM pg_notify('payonce_new', '*');
 	END IF;
-	PERFORM payonce.end_unsent(NULL, ARRAY[v.id]);
-	PERFORM payonce.settle(NULL, ARRAY[v.id], NULL, true);
+	PERFORM payonce.end_unsent(NULL, ARRAY[p_id]);
+	PERFORM payonce.settle(NULL, ARRAY[p_id], NULL, true);
 	PERFORM payonce.follow(NULL, b) FROM payonce.vendor_batch b
-	  WHERE b.carrier = v.id AND CASE WHEN b.is_open THEN payonce.may_gather() END;
+	  WHERE b.carrier = p_id AND CASE WHEN b.is_open THEN payonce.may_gather() END;
 END $$;
 
 -- The entered amount of a task that a correction is about.
@@ -333,17 +293,14 @@ BEGIN
 	PERFORM payonce.correct_entered_cost(v, e, p_cost, p_currency, p_actor);
 	PERFORM set_config('payonce.evidence', '', true);
 	-- home_decisions.sql shows what follows the first "; " as the note, also for old events.
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason,
-	    detail, actor)
-	VALUES (v.id, e.attempt, v.status, v.status, 'cost_corrected',
+	PERFORM payonce.add_event(v.id, e.attempt, v.status, 'cost_corrected',
 	    format('%s %s instead of %s for attempt %s; %s', p_cost, coalesce(p_currency, 'USD'),
-		e.cost, e.attempt, p_note), p_actor);
+		e.cost, e.attempt, p_note), NULL, p_actor);
 	RETURN v.status;
 END $$;
 
--- A person's decision about a parked task; the only way out besides a
--- receipt.  The attempt's facts go to past_attempt first, whatever is
--- decided.  The old lease token ends here, so nothing late can undo it.
+-- Applies a person's decision to a parked task, and returns its new status.  Besides evidence,
+-- this is the only way out.  The old lease token ends here, so nothing late can undo it.
 --   adopt       request_id: poll it.  Without one, what the provider answered
 --               is read once more
 --   requeue     a new attempt, which pays again.  Refused while the old request
@@ -375,7 +332,7 @@ BEGIN
 		RETURN 'OUTCOME_UNKNOWN';
 	END IF;
 	request_id := nullif(payonce.trim_typed(request_id), '');
-	v := payonce.resolve_lock(id, attempt, action, request_id, v_now);
+	v := payonce.resolve_lock(id, attempt, action, request_id);
 	v_request_id := coalesce(request_id, v.remote_request_id);
 	IF octet_length(v_request_id) > 1024 THEN
 		RAISE EXCEPTION 'payonce: a request id has at most 1024 bytes, '
@@ -396,23 +353,8 @@ BEGIN
 		    HINT = 'resolve it as failed, and then retry it';
 	END IF;
 
-	PERFORM payonce.resolve_keep_attempt(v, action, actor, note, cost, currency);
-	UPDATE payonce.past_attempt p SET entered_id = v_request_id
-	 WHERE v_request_id IS DISTINCT FROM v.remote_request_id
-	   AND p.id = (SELECT max(o.id + 0) FROM payonce.past_attempt o WHERE o.task_id = v.id);
-	PERFORM set_config('payonce.evidence', 'resolve', true);
-	IF action = 'requeue' THEN
-		v_to := payonce.resolve_requeue(v, note, v_now);
-	ELSIF action = 'adopt' THEN
-		v_to := 'SUBMITTED'::payonce.task_status;
-		PERFORM payonce.resolve_adopt(v, actor, note, v_request_id, cost, currency, v_now);
-	ELSE
-		v_to := upper(action)::payonce.task_status;
-		PERFORM payonce.resolve_end(v, v_to, actor, note, v_request_id, result, cost,
-		    currency, v_now);
-	END IF;
-	PERFORM set_config('payonce.evidence', '', true);
-	PERFORM payonce.resolve_propagate(v, v_to, action, actor, note);
+	v_to := payonce.resolve_move(v, action, actor, note, v_request_id, result, cost, currency);
+	PERFORM payonce.resolve_propagate(v.id, v_to);
 	RETURN v_to::text;
 END $$;
 

@@ -375,8 +375,8 @@ run 0 show "$a"
 out 'attempt 1 ended by ann (requeue): surely not there'
 out 'a person decided to send it again'
 is 'a late receipt' "$(sql "SELECT verdict FROM payonce.apply_receipts('h9',
-    '{$a}', '{1}', '{submitted}', '{late-7}', '{NULL}', '{NULL}', '{NULL}',
-    '{NULL}', '{0.75}', '{USD}', '{NULL}', '{NULL}', '{60}', NULL, NULL)")" superseded
+    json_build_array(json_build_object('id', $a, 'attempt', 1, 'class', 'submitted',
+    'request_id', 'late-7', 'cost', 0.75, 'currency', 'USD', 'deadline_s', 60)))")" superseded
 run 0 show "$a"
 out 'its request id was late-7; billed $0.75'
 out 'a late receipt arrived'

@@ -53,14 +53,11 @@ static void
 receipts_watch(const char *what)
 {
 	(void)rig_sql(rig, "CREATE TABLE rounds (n bigint); "
-	    "ALTER FUNCTION payonce.apply_receipts RENAME TO applied; "
-	    "CREATE FUNCTION payonce.apply_receipts(text, bigint[], int[], "
-	    "text[], text[], text[], text[], text[], text[], text[], text[], "
-	    "text[], text[], int[], bigint[], bigint[]) RETURNS TABLE (id "
-	    "bigint, attempt int, verdict text) LANGUAGE sql AS $$ INSERT "
+	    "ALTER FUNCTION payonce.apply_each RENAME TO applied; "
+	    "CREATE FUNCTION payonce.apply_each(text, payonce.receipt[]) "
+	    "RETURNS TABLE (n int, verdict text) LANGUAGE sql AS $$ INSERT "
 	    "INTO public.rounds SELECT %s; SELECT * FROM payonce.applied($1, "
-	    "$2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
-	    "$16) $$", what);
+	    "$2) $$", what);
 }
 
 /* As many as fit: 500 large results are more than one statement holds. */
@@ -88,7 +85,7 @@ START_TEST(test_large_results)
 	(void)rig_sql(rig, "SELECT payonce.write('h', json_agg("
 	    "json_build_object('op', 'park', 'id', id, 'token', lease_token)))"
 	    " FROM payonce.generation_task");
-	receipts_watch("sum(length(r)) FROM unnest($9) r");
+	receipts_watch("sum(length(r.result)) FROM unnest($2) r");
 	rig_start(rig);
 	rig_wait_sql(rig, 20000, "SELECT count(*) = %d FROM "
 	    "payonce.generation_task WHERE length(result->>'a') = %d", MANY,

@@ -183,10 +183,9 @@ live(PGconn *db)
 		    " payonce.write('h', (SELECT json_agg(json_build_object("
 		    "'id', id, 'token', lease_token, %s)) FROM c))", ops[i]),
 		    2);
-	pgtest_exec(db, "SELECT payonce.apply_receipts('h', ARRAY[id],"
-	    " ARRAY[1], '{submitted}', ARRAY['r' || id], '{NULL}', '{NULL}',"
-	    " '{NULL}', '{NULL}', '{NULL}', '{NULL}', '{NULL}', '{NULL}',"
-	    " '{60}', NULL, NULL) FROM c LIMIT 1");
+	pgtest_exec(db, "SELECT payonce.apply_receipts('h', json_build_array("
+	    "json_build_object('id', id, 'attempt', 1, 'class', 'submitted',"
+	    " 'request_id', 'r' || id, 'deadline_s', 60))) FROM c LIMIT 1");
 }
 
 /*

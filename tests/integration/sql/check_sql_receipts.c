@@ -54,9 +54,10 @@ static char *
 apply(PGconn *db, long task, int attempt, int class)
 {
 	return pgtest_list(db, "SELECT verdict FROM payonce.apply_receipts("
-	    "'h9', '{%ld}', '{%d}', '{%s}', '{%s}', '{NULL}', '{NULL}',"
-	    " '{NULL}', ARRAY[%s], '{NULL}', '{NULL}', '{why}', '{text}',"
-	    " '{600}', NULL, ARRAY[t.token(%ld)])", task, attempt,
+	    "'h9', json_build_array(json_build_object('id', %ld, 'attempt', %d,"
+	    " 'class', '%s', 'request_id', nullif('%s', 'NULL'), 'result', %s,"
+	    " 'reason', 'why', 'detail', 'text', 'deadline_s', 600,"
+	    " 'token', t.token(%ld))))", task, attempt,
 	    classes[class].class, classes[class].request_id,
 	    class == 2 ? "'{\"saved\":2}'" : "NULL", task);
 }
@@ -73,19 +74,14 @@ status_word(char letter)
 	}
 }
 
-static bool
-is_behind(const char *shape)
-{
-	return strcmp(shape, "waiting") == 0 || strcmp(shape, "pending") == 0 ||
-	    strcmp(shape, "released") == 0;
-}
-
 /* A request leaves behind a mark: the row must have had one. */
 static bool
 has_forgotten(const char *shape, int class)
 {
-	return (is_behind(shape) && class <= 3) ||
-	    (strcmp(shape, "running_paid") == 0 && class <= 2);
+	if (strcmp(shape, "running_paid") == 0)
+		return class < REJECTED;
+	return class <= REJECTED && (strcmp(shape, "waiting") == 0 ||
+	    strcmp(shape, "pending") == 0 || strcmp(shape, "released") == 0);
 }
 
 static void
@@ -117,8 +113,8 @@ check_cell(PGconn *db, size_t row, int class)
 	else
 		ck_assert_str_eq(before, after);
 	/* one more where the row had forgotten that anything left */
-	ck_assert_int_eq(events, want == 'k' ? 0 : class <= 3 &&
-	    is_behind(table[row].shape) ? 2 : 1);
+	ck_assert_int_eq(events, want == 'k' ? 0 :
+	    1 + has_forgotten(table[row].shape, class));
 	free(verdict);
 	mem_free(before);
 	mem_free(after);
@@ -235,9 +231,9 @@ START_TEST(a_person_has_the_last_word)
 	pgtest_exec(db, "SELECT payonce.resolve(%ld, 'requeue', 'bob',"
 	    " 'gone')", task);
 	list = pgtest_list(db, "SELECT verdict FROM payonce.apply_receipts("
-	    "'h9', '{%ld}', '{1}', '{submitted}', '{r7}', '{NULL}', '{NULL}',"
-	    " '{NULL}', '{NULL}', '{0.75}', '{USD}', '{NULL}', '{NULL}',"
-	    " '{60}', NULL, NULL)", task);
+	    "'h9', json_build_array(json_build_object('id', %ld, 'attempt', 1,"
+	    " 'class', 'submitted', 'request_id', 'r7', 'cost', 0.75,"
+	    " 'currency', 'USD', 'deadline_s', 60)))", task);
 	ck_assert_str_eq(list, "superseded");
 	free(list);
 	list = pgtest_list(db, "SELECT attempt, spent, at_risk FROM"
@@ -356,13 +352,14 @@ START_TEST(many_at_once)
 	sqltask_make(db, "marked");			/* 2 */
 	sqltask_make(db, "submitted");			/* 3 */
 	list = pgtest_list(db, "SELECT * FROM payonce.apply_receipts('h9',"
-	    " '{3,77,2,1,2}', '{1,1,1,1,2}', '{submitted,unsent,rejected,"
-	    "submitted,unsent}', '{r1,NULL,NULL,r7,NULL}', '{NULL,NULL,NULL,"
-	    "NULL,NULL}', '{NULL,NULL,NULL,NULL,NULL}', '{NULL,NULL,NULL,"
-	    "NULL,NULL}', '{NULL,NULL,NULL,NULL,NULL}', '{NULL,NULL,NULL,0.5,"
-	    "NULL}', '{NULL,NULL,NULL,EUR,NULL}', '{NULL,NULL,a,NULL,NULL}',"
-	    " '{NULL,NULL,b,NULL,NULL}', '{9,9,9,9,9}',"
-	    " NULL, NULL) ORDER BY id, attempt");
+	    " (SELECT json_agg(r) FROM (VALUES"
+	    " (3, 1, 'submitted', 'r1', NULL, NULL, NULL, NULL, 9),"
+	    " (77, 1, 'unsent', NULL, NULL, NULL, NULL, NULL, 9),"
+	    " (2, 1, 'rejected', NULL, NULL, NULL, 'a', 'b', 9),"
+	    " (1, 1, 'submitted', 'r7', 0.5, 'EUR', NULL, NULL, 9),"
+	    " (2, 2, 'unsent', NULL, NULL, NULL, NULL, NULL, 9))"
+	    " r(id, attempt, class, request_id, cost, currency, reason, detail,"
+	    " deadline_s))) ORDER BY id, attempt");
 	ck_assert_str_eq(list, "1,1,applied;2,1,applied;2,2,known;"
 	    "3,1,known;77,1,unknown");
 	free(list);
@@ -373,10 +370,10 @@ START_TEST(many_at_once)
 	free(list);
 	/* receipts open the door for their own statement only */
 	ck_assert_str_eq(pgtest_error(db, "BEGIN; SELECT payonce."
-	    "apply_receipts('h9', '{}', '{}', '{}', '{}', '{}', '{}', '{}',"
-	    " '{}', '{}', '{}', '{}', '{}', '{}', NULL, NULL); UPDATE"
+	    "apply_receipts('h9', json_build_array(json_build_object('id', %ld,"
+	    " 'attempt', 1, 'class', 'rejected'))); UPDATE"
 	    " payonce.generation_task SET status = 'FAILED', parked_at = NULL,"
-	    " finished_at = now() WHERE id = %ld",
+	    " finished_at = now() WHERE id = %ld", sqltask_make(db, "parked"),
 	    sqltask_make(db, "parked")), "23514");
 	PQfinish(db);
 }
@@ -421,7 +418,8 @@ START_TEST(a_lost_mark_counts_its_estimate)
 
 	pgtest_exec(db, "INSERT INTO payonce.kind (kind, estimate, by_host)"
 	    " SELECT DISTINCT kind, 3, 'h' FROM payonce.generation_task;"
-	    " SELECT payonce.recollect('h', '{%ld}', '{1}', '{sent}', '{0}')",
+	    " SELECT payonce.apply_receipts('h', '[{\"id\": %ld,"
+	    " \"attempt\": 1, \"class\": \"sent\"}]')",
 	    task);
 	ck_assert_int_eq(pgtest_int(db, "SELECT sum(coalesce(cost_estimated,"
 	    " 0))::int FROM payonce.generation_task"), 3);

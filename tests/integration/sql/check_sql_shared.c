@@ -119,9 +119,9 @@ START_TEST(by_a_receipt)
 	PGconn	*db = new_marked(2);
 
 	record(db, "1", "x");
-	pgtest_exec(db, "SELECT payonce.apply_receipts('h9', '{2}', '{1}',"
-	    " '{submitted}', '{x}', '{NULL}', '{NULL}', '{NULL}', '{NULL}',"
-	    " '{NULL}', '{NULL}', '{NULL}', '{NULL}', '{60}', NULL, NULL)");
+	pgtest_exec(db, "SELECT payonce.apply_receipts('h9', '[{\"id\": 2,"
+	    " \"attempt\": 1, \"class\": \"submitted\", \"request_id\": \"x\","
+	    " \"deadline_s\": 60}]')");
 	assert_told(db, "1: task 2 of a has it, too: x; "
 	    "2: task 1 of a has it, too: x", 1);
 	PQfinish(db);

@@ -74,15 +74,10 @@ def claim_local():
 
 
 def replay(task, kind="submitted"):
-    return db.execute(
-        """SELECT verdict FROM payonce.replay_receipts('a', ARRAY[%s::bigint], ARRAY[%s::int], ARRAY[%s], ARRAY[%s],
-        NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '{60}', ARRAY[%s::bigint], ARRAY[%s::bigint], ARRAY[%s], NULL)""",
-        task["id"],
-        task["attempt"],
-        kind,
-        request_of(task) if kind == "submitted" else None,
-        *(task[name] for name in ("created_us", "lease_token", "order_json")),
+    (verdict,) = job_rig.apply(
+        job_rig.receipt(task, kind, request_id=request_of(task) if kind == "submitted" else None)
     )
+    return verdict
 
 
 def money():
@@ -98,11 +93,11 @@ class Attempts(Case):
     def test_a_free_failure_is_tried_again_with_backoff(self):
         number = order(job(clip=CLIP | {"attempts": 5}, film=CLIP | {"input": {}, "after": ["clip"]}))
         for used, seconds in enumerate((2, 4, 8, 16), 1):
-            task = fail()
-            pause = db.execute(
-                "SELECT extract(epoch FROM run_at - updated_at) FROM payonce.generation_task WHERE NOT due"
-            )
-            self.assertEqual(float(pause), seconds)
+            task, before = submit(), db.execute("SELECT clock_timestamp()")
+            write(task, "fail", **FREE)
+            # The backoff begins at some moment of the write.
+            began = f"run_at - interval '{seconds} s' BETWEEN %s AND updated_at"
+            self.assertEqual(db.execute(f"SELECT {began} FROM payonce.generation_task WHERE NOT due", before), "t")
             self.assertEqual(row(task)["detail"], f"attempt {used} of 5 has failed: out of memory")
             self.assertEqual((steps(number), claim()), ({"clip": "PENDING", "film": "WAITING"}, []))
         self.assertEqual(events("job.ended"), [])

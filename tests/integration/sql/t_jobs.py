@@ -10,7 +10,7 @@ import re
 import subprocess
 import unittest
 
-from harness import testcase
+from harness import job_rig, testcase
 from harness.postgres import Refused, Session
 from harness.testcase import TestCase
 
@@ -104,14 +104,8 @@ class Task:
         return db.execute("SELECT payonce.resolve(%s, %s, 'ann', 'why', %s)", self.id, action, request_id)
 
     def replay(self, outcome, sent_s=0):
-        db.execute(
-            """SELECT payonce.replay_receipts('a', ARRAY[%s::bigint], '{1}', ARRAY[%s], NULL, NULL, NULL, NULL, NULL,
-            NULL, NULL, NULL, NULL, '{60}', ARRAY[%s::bigint], ARRAY[%s::bigint], ARRAY[%s], ARRAY[%s::bigint])""",
-            self.id,
-            outcome,
-            *(self.claimed[name] for name in ("created_us", "lease_token", "order_json")),
-            sent_s,
-        )
+        receipt = job_rig.receipt(self.claimed, outcome, sent_s=sent_s)
+        db.execute("SELECT payonce.replay_receipts('a', %s)", json.dumps([receipt]))
 
 
 def lose_everything():
@@ -413,7 +407,7 @@ class Restore(Case):
     def test_it_shows_the_receipts_time(self):
         clip = self.restored()
         self.assertRegex(clip.parked("marked_at"), "^2025-06-1")
-        self.assertGreater(clip["submit_started_at"], clip["created_at"])
+        self.assertEqual(clip["submit_started_at"], clip["created_at"])
         for text in payonce("parked"), payonce("show", str(clip.id)):
             self.assertRegex(text, r"made\sat\s+2025-06-1")
         order()

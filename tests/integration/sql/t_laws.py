@@ -412,11 +412,8 @@ class StaleToken(Case):
 
     def test_after_a_receipt(self):
         task = Task("mark", "park")
-        db.execute(
-            """SELECT payonce.apply_receipts('a', ARRAY[%s::bigint], '{1}', '{submitted}', '{r1}',
-            NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '{600}', NULL, NULL)""",
-            task.id,
-        )
+        receipt = {"id": task.id, "attempt": 1, "class": "submitted", "request_id": "r1", "deadline_s": 600}
+        db.execute("SELECT payonce.apply_receipts('a', %s)", json.dumps([receipt]))
         self.assert_powerless(task)
 
     def test_after_the_takeover_of_a_recheck(self):

@@ -82,16 +82,23 @@ def work(count=None):
     return receipts
 
 
-def replay(*receipts, says="submitted", attempt=1, cost=None):
-    for receipt in receipts:
-        request_id = f"request {receipt['id']}" if says in ("submitted", "result") else None
-        db.execute(
-            """SELECT payonce.replay_receipts('a', ARRAY[%s::bigint], ARRAY[%s::int], ARRAY[%s], ARRAY[%s::text], NULL,
-            NULL, NULL, NULL, ARRAY[%s::text], ARRAY[%s::text], NULL, NULL, '{60}', ARRAY[%s::bigint],
-            ARRAY[%s::bigint], ARRAY[%s], NULL)""",
-            *(receipt["id"], attempt, says, request_id, cost, cost and "USD"),
-            *(receipt[name] for name in ("created_us", "lease_token", "order_json")),
-        )
+def receipt(task, says, **facts):
+    """The receipt of a claimed task, in the form that the database takes."""
+    known = {name: task[name] for name in ("id", "attempt", "created_us", "order_json")}
+    return known | {"class": says, "token": task["lease_token"], "deadline_s": 60} | facts
+
+
+def apply(*receipts, host="a"):
+    """Returns their verdicts."""
+    return [
+        row["verdict"] for row in db.rows("SELECT * FROM payonce.replay_receipts(%s, %s)", host, json.dumps(receipts))
+    ]
+
+
+def replay(*tasks, says="submitted", attempt=1, cost=None):
+    for task in tasks:
+        request_id = f"request {task['id']}" if says in ("submitted", "result") else None
+        apply(receipt(task, says, attempt=attempt, request_id=request_id, cost=cost, currency=cost and "USD"))
 
 
 def lose(after=0):

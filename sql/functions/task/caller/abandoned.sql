@@ -23,19 +23,21 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.cancel_unsent_calls(p_host text, p_ids bigint[],
     p_reason text DEFAULT 'caller_left', p_detail text DEFAULT NULL) RETURNS void
 LANGUAGE plpgsql AS $$
+DECLARE
+	v_id	bigint;
+	t	payonce.generation_task;
 BEGIN
-	IF p_ids = '{}' THEN
+	IF coalesce(p_ids, '{}') = '{}' THEN
 		RETURN;
 	END IF;
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
-	    reason, host)
-	SELECT t.id, t.attempt, t.status, 'CANCELED', p_reason, p_host
-	  FROM payonce.generation_task t WHERE t.id = ANY (p_ids);
-	UPDATE payonce.generation_task t
-	   SET status = 'CANCELED', reason = p_reason, detail = p_detail,
-	       dedupe_key = NULL, lease_owner = NULL, lease_expires_at = NULL,
-	       finished_at = clock_timestamp(), updated_at = clock_timestamp()
-	 WHERE t.id = ANY (p_ids);
+	FOREACH v_id IN ARRAY p_ids LOOP
+		t := payonce.task_without_input(v_id);
+		t.status := 'CANCELED';
+		t.reason := p_reason;
+		t.detail := p_detail;
+		t.dedupe_key := NULL;
+		PERFORM payonce.move_task(t, p_reason, NULL, p_host);
+	END LOOP;
 	PERFORM payonce.settle_soon(p_host, p_ids, p_host IS NULL);
 END $$;
 

@@ -57,7 +57,7 @@ BEGIN
 	    WHERE p.task_id = t.id AND p.attempt >= t.attempt AND p.action = 'receipt');
 END $$;
 
--- Why this failure ends the step t; NULL if another attempt follows.
+-- Returns why this failure ends the step t, or NULL if another attempt follows.
 CREATE OR REPLACE FUNCTION payonce.attempt_refusal(t payonce.generation_task, c payonce.change)
 RETURNS text LANGUAGE plpgsql STABLE
     SET enable_seqscan = off
@@ -81,7 +81,7 @@ BEGIN
 		RETURN 'a receipt shows another request, which may have been billed';
 	-- A waive parks the next attempt only if it was waiting already.
 	ELSIF EXISTS (SELECT FROM payonce.host h JOIN payonce.incarnation i ON i.id = h.waived
-	    WHERE h.waived_at > h.seen_at AND i.noted_at > payonce.sent_at(t)) THEN
+	    WHERE h.waived_at > h.seen_at AND i.noted_at > payonce.sent_after(t)) THEN
 		RETURN 'a host that was waived may have bought its next attempt';
 	ELSIF payonce.attempts_used(t) >= t.max_attempts THEN
 		RETURN format('that was the last of its %s attempts', t.max_attempts);
@@ -127,57 +127,55 @@ BEGIN
 	RETURN p_changes;
 END $$;
 
--- The transition of 'try_again', after a backoff of 2, 4, 8 or 16 seconds.  The conventions
--- of transitions.sql apply.
+-- Queues the next attempt of each 'try_again', after a backoff of 2, 4, 8 or 16 seconds.  The
+-- conventions of transitions.sql apply.
 CREATE OR REPLACE FUNCTION payonce.write_try_again(p_changes payonce.change[],
     p_now timestamptz, p_host text)
 RETURNS SETOF payonce.transition LANGUAGE plpgsql AS $$
 DECLARE
-	c		payonce.change;
-	t		payonce.generation_task;
-	v_used		int;
-	v_detail	text;
+	c	payonce.change;
+	t	payonce.generation_task;
+	v_used	int;
 BEGIN
 	FOREACH c IN ARRAY p_changes LOOP
 		CONTINUE WHEN c.op <> 'try_again';
-		SELECT * INTO t FROM payonce.generation_task g WHERE g.id = c.id;
+		t := payonce.lock_task(c.id);
 		v_used := payonce.attempts_used(t);
-		v_detail := concat_ws(': ', format('attempt %s of %s has failed', v_used, t.max_attempts),
-		    coalesce(c.detail, c.reason));
-		PERFORM payonce.resolve_keep_attempt(payonce.with_failure(t, c), 'failed_free', p_host,
-		    NULL, NULL, NULL);
-		PERFORM payonce.resolve_requeue(t, NULL, p_now);
+		PERFORM payonce.keep_attempt(payonce.with_failure(t, c), 'failed_free', p_host);
 		RAISE INFO 'task=%.% kind=% failed at no cost, reason: %; it is tried again', t.id,
 		    t.attempt, t.kind, c.reason USING ERRCODE = 'PO100';
-		-- With its token, a write that is sent again finds this change on the row.
-		RETURN QUERY UPDATE payonce.generation_task g
-		   SET reason = 'trying_again', detail = v_detail, lease_token = t.lease_token,
-		       due = false, run_at = p_now + 2 ^ v_used * interval '1 second'
-		 WHERE g.id = t.id
-		RETURNING g.id, t.attempt, t.status, g.status, g.reason, g.detail, false;
+		-- It keeps its token, so a write that is sent again finds this change on the row.
+		t := payonce.requeued(t);
+		t.reason := 'trying_again';
+		t.detail := concat_ws(': ', format('attempt %s of %s has failed', v_used, t.max_attempts),
+		    coalesce(c.detail, c.reason));
+		t.due := false;
+		t.run_at := p_now + 2 ^ v_used * interval '1 second';
+		RETURN NEXT payonce.move_task(t, NULL, NULL, p_host);
+		PERFORM payonce.pass_signatures(t, t.id);
 	END LOOP;
 END $$;
 
--- Brings back what a receipt's order says about "attempts", if the row is behind that receipt.
--- The failed attempts then count, cost nothing, and keep their request ids from look-ups.
-CREATE OR REPLACE FUNCTION payonce.restore_attempts(p_host text, p_task bigint, p_attempt int,
-    p_created_us bigint, o jsonb) RETURNS void
-LANGUAGE plpgsql
-    SET enable_seqscan = off
-AS $$
+-- Returns the locked task t with the "attempts" of the receipt r, if it is behind that receipt.
+-- The failures that r lists then count, cost nothing, and keep their request ids from look-ups.
+CREATE OR REPLACE FUNCTION payonce.restore_attempts(p_host text, t payonce.generation_task,
+    r payonce.receipt) RETURNS payonce.generation_task
+LANGUAGE plpgsql AS $$
+DECLARE
+	o		jsonb := r.order_json::jsonb;
+	v_failure	payonce.receipt;
 BEGIN
-	UPDATE payonce.generation_task t
-	   SET max_attempts = greatest(t.max_attempts, (o->'attempts')::smallint)
-	 WHERE t.id = p_task AND payonce.is_task_of(t.created_at, p_created_us)
-	   AND (t.finished_at IS NULL AND (t.attempt < p_attempt
-		OR t.attempt = p_attempt AND t.submit_started_at IS NULL)) IS TRUE;
-	IF NOT FOUND THEN
-		RETURN;
+	IF t.finished_at IS NOT NULL OR t.attempt > r.attempt
+	    OR t.attempt = r.attempt AND t.submit_started_at IS NOT NULL THEN
+		RETURN t;
 	END IF;
-	INSERT INTO payonce.past_attempt (task_id, attempt, status, provider, model,
-	    submit_started_at, remote_request_id, cost_actual, action, superseded_by)
-	SELECT p_task, f.attempt, 'SUBMITTED', o->>'provider', o->>'model',
-	    clock_timestamp(), f.request_id, 0, 'failed_free', p_host
-	  FROM jsonb_to_recordset(o->'failures') f(attempt int, request_id text)
-	 WHERE NOT payonce.has_free_failure(p_task, f.attempt);
+	t.max_attempts := greatest(t.max_attempts, (o->'attempts')::smallint);
+	FOR v_failure IN SELECT * FROM jsonb_populate_recordset(NULL::payonce.receipt, o->'failures') f
+	    WHERE NOT payonce.has_free_failure(t.id, f.attempt)
+	LOOP
+		v_failure.order_json := (o - 'own_id')::text;
+		v_failure.cost := 0;
+		PERFORM payonce.keep_attempt(payonce.lost_attempt(t, v_failure), 'failed_free', p_host);
+	END LOOP;
+	RETURN t;
 END $$;

@@ -205,16 +205,19 @@ LANGUAGE plpgsql
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
 AS $$
 DECLARE
+	v_id		bigint;
 	t		payonce.generation_task;
 	v_refusal	record;
-	v_to		payonce.task_status;
 BEGIN
-	FOR t IN SELECT g.* FROM payonce.generation_task g
+	FOR v_id IN SELECT g.id FROM payonce.generation_task g
 	    WHERE g.id = ANY (p_ids) AND (num_nonnulls(g.start_within_s, g.fallback_for) > 0
 	      AND (g.status IN ('WAITING', 'PENDING') OR g.status = 'RUNNING' AND g.provider IS NOT NULL)
 	      AND num_nonnulls(g.submit_started_at, g.cancel_requested_at) = 0) IS TRUE
 	    ORDER BY g.id FOR NO KEY UPDATE SKIP LOCKED
 	LOOP
+		t := payonce.task_without_input(v_id);
+		-- An earlier turn of this loop may have ended it.
+		CONTINUE WHEN t.finished_at IS NOT NULL;
 		v_refusal := payonce.send_refusal(t);
 		CONTINUE WHEN coalesce(v_refusal.reason, 'waits') = 'waits';
 		IF payonce.awaits_receipts(t) THEN
@@ -223,18 +226,15 @@ BEGIN
 			 WHERE g.id = t.id AND (g.start_by <= clock_timestamp()) IS NOT TRUE;
 			CONTINUE;
 		END IF;
-		v_to := CASE v_refusal.reason WHEN 'not_needed' THEN 'CANCELED' ELSE 'FAILED' END::payonce.task_status;
-		-- An earlier turn of this loop may have ended it.  A worker that has it loses its mark.
-		UPDATE payonce.generation_task g
-		   SET status = v_to, reason = v_refusal.reason, detail = v_refusal.detail,
-		       lease_owner = NULL, lease_expires_at = NULL,
-		       lease_token = nextval('payonce.lease_token_seq'),
-		       finished_at = clock_timestamp(), updated_at = clock_timestamp()
-		 WHERE g.id = t.id AND g.finished_at IS NULL;
-		CONTINUE WHEN NOT FOUND;
-		INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason, detail, host)
-		VALUES (t.id, t.attempt, t.status, v_to, v_refusal.reason, v_refusal.detail, p_host);
-		PERFORM payonce.settle_soon(p_host, ARRAY[t.id], false);
+		t.status := CASE v_refusal.reason WHEN 'not_needed' THEN 'CANCELED'
+		    ELSE 'FAILED' END::payonce.task_status;
+		t.reason := v_refusal.reason;
+		t.detail := v_refusal.detail;
+		-- A worker that has it loses its mark.
+		t.lease_token := nextval('payonce.lease_token_seq');
+		PERFORM payonce.move_task(t, NULL, NULL, p_host);
+		PERFORM payonce.settle_soon(p_host, ARRAY[t.id], false)
+		  WHERE EXISTS (SELECT FROM payonce.task_dep d WHERE d.parent = t.id);
 	END LOOP;
 END $$;
 

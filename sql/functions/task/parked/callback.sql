@@ -30,37 +30,26 @@ BEGIN
 	    interval '1 minute');
 END $$;
 
+-- Resumes those of these locked tasks that are parked although a callback has given their id.
 CREATE OR REPLACE FUNCTION payonce.apply_callbacks(p_host text, p_ids bigint[])
 RETURNS void
 LANGUAGE plpgsql
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
     SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
+DECLARE
+	v	payonce.callback;
 BEGIN
 	PERFORM set_config('payonce.evidence', 'receipt', true);
-	WITH moved AS (
-		UPDATE payonce.generation_task t
-		   SET status = 'SUBMITTED', remote_request_id = c.request_id,
-		       submitted_at = now(), updated_at = now(),
-		       poll_deadline_at = now()
-			+ c.deadline_s * interval '1 second',
-		       lease_token = nextval('payonce.lease_token_seq'),
-		       reason = NULL, detail = NULL, parked_at = NULL,
-		       send_until = NULL, due = true
-		  FROM payonce.callback c
-		 WHERE c.task_id = ANY (p_ids) AND c.request_id IS NOT NULL
-		   AND t.id = c.task_id AND t.attempt = c.attempt
-		   AND t.status = 'OUTCOME_UNKNOWN'
-		   AND t.remote_request_id IS NULL AND t.result IS NULL
-		RETURNING t.id, t.attempt, c.request_id)
-	INSERT INTO payonce.task_event (task_id, attempt, from_status,
-	    to_status, reason, detail, host)
-	SELECT m.id, m.attempt, 'OUTCOME_UNKNOWN', 'SUBMITTED', 'callback',
-	    'request id ' || m.request_id, p_host
-	  FROM moved m;
-	IF FOUND THEN
+	FOR v IN SELECT DISTINCT ON (c.task_id) c.* FROM payonce.callback c
+	    JOIN payonce.generation_task t ON t.id = c.task_id AND t.attempt = c.attempt
+	   WHERE c.task_id = ANY (p_ids) AND c.request_id IS NOT NULL
+	     AND t.status = 'OUTCOME_UNKNOWN' AND num_nonnulls(t.remote_request_id, t.result) = 0
+	LOOP
+		PERFORM payonce.move_task(payonce.accepted(payonce.task_without_input(v.task_id),
+		    v.request_id, v.deadline_s), 'callback', 'request id ' || v.request_id, p_host);
 		PERFORM pg_notify('payonce_new', '*');
-	END IF;
+	END LOOP;
 	PERFORM set_config('payonce.evidence', '', true);
 END $$;
 
@@ -92,8 +81,8 @@ BEGIN
 	PERFORM pg_notify('payonce_poll', v_task::text);
 END $$;
 
--- Returns no row for an unknown secret.  The gateway calls it again with
--- p_request_id once the signature and a poll have confirmed that id.
+-- Takes a callback, and returns its task's provider and model, or no row for an unknown secret.
+-- The gateway calls it again with p_request_id once the signature and a poll have confirmed that id.
 -- is_open: the attempt still lacks its id.  state: try again.
 CREATE OR REPLACE FUNCTION payonce.callback_take(p_secret text,
     p_request_id text, p_host text)
@@ -133,10 +122,8 @@ BEGIN
 		UPDATE payonce.past_attempt p SET remote_request_id = p_request_id
 		 WHERE p.task_id = v.id AND p.attempt = v.attempt
 		   AND p.remote_request_id IS NULL;
-		INSERT INTO payonce.task_event (task_id, attempt, from_status,
-		    to_status, reason, detail, host)
-		SELECT v.id, v.attempt, v.status, v.status, 'callback_late',
-		    'request id ' || p_request_id, p_host WHERE v.is_late;
+		PERFORM payonce.add_event(v.id, v.attempt, v.status, 'callback_late',
+		    'request id ' || p_request_id, p_host) WHERE v.is_late;
 	END IF;
 	IF v.status = 'SUBMITTED' AND NOT v.is_late THEN
 		PERFORM payonce.request_poll(v_hash);

@@ -2,6 +2,7 @@
 --
 -- frontend/lib/report/causes.c has the explanation and the commands of each cause.
 
+-- Returns the cause of a parked task.
 -- "absent" means that the provider said so, under the key that bought the attempt, and after
 -- its find.lag.  Until then the cause is "lagging", or "lagging_search" if only a person's
 -- command reads the list.
@@ -20,7 +21,7 @@ BEGIN
 	END IF;
 	SELECT * INTO r FROM payonce.recheck o
 	 WHERE o.task_id = t.id AND o.token = t.lease_token;
-	SELECT t.submit_started_at + l.lag_s * interval '1 second',
+	SELECT payonce.sent_before(t.id, t.attempt, t.submit_started_at) + l.lag_s * interval '1 second',
 	    k.has_find AND k.provider = t.provider
 	  INTO v_listed_at, v_has_find FROM payonce.kind k,
 	       LATERAL (SELECT CASE WHEN k.provider = t.provider THEN k.find_lag_s

@@ -3,15 +3,6 @@
 -- Lost commits can take the order, or what the claim and the mark had added to it.
 -- A search must not conclude from such a gap that the provider lacks the request.
 
-CREATE OR REPLACE FUNCTION payonce.has_restored_mark(t payonce.generation_task) RETURNS boolean
-LANGUAGE plpgsql STABLE
-    SET enable_seqscan = off
-AS $$
-BEGIN
-	RETURN EXISTS (SELECT FROM payonce.restored_mark m
-	    WHERE m.task_id = t.id AND m.attempt = t.attempt);
-END $$;
-
 -- Whether the request was sent with what a look-up needs, if its provider has one.
 -- The mark records that.  If the mark was lost, only a gateway call may lack our id.
 CREATE OR REPLACE FUNCTION payonce.allows_lookup(t payonce.generation_task) RETURNS boolean

@@ -196,9 +196,7 @@ BEGIN
 			-- It only reads, or it would repeat a cancel for a week.
 			c.cancel_requested := false;
 		ELSE
-			INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
-			    reason, host)
-			VALUES (c.id, c.attempt, 'OUTCOME_UNKNOWN', 'OUTCOME_UNKNOWN', 'recheck',
+			PERFORM payonce.add_event(c.id, c.attempt, 'OUTCOME_UNKNOWN', 'recheck', NULL,
 			    payonce.host_of(p_owner));
 		END IF;
 		-- If the saved response has no result, a poll or look-up may find one.
@@ -228,31 +226,22 @@ LANGUAGE plpgsql
     SET enable_seqscan = off
 AS $$
 DECLARE
-	v_now	timestamptz := clock_timestamp();
 	v_host	text := payonce.host_of(p_owner);
-	t	payonce.generation_task;
+	t	payonce.generation_task := payonce.task_without_input(p_task);
 BEGIN
+	t := payonce.accepted(t, coalesce(t.remote_request_id, p_change.request_id),
+	    coalesce(p_change.deadline_s, 3600));
+	t.lease_owner := p_owner;
+	t.lease_expires_at := 'infinity';
+	t.result := CASE WHEN p_change.op <> 'record' THEN t.result END;
+	t.poll_url := coalesce(t.poll_url, p_change.poll_url);
+	t.result_url := coalesce(t.result_url, p_change.result_url);
+	t.cancel_url := coalesce(t.cancel_url, p_change.cancel_url);
+	t.cost_actual := coalesce(t.cost_actual, p_change.cost);
+	t.currency := coalesce(p_change.currency, t.currency);
 	PERFORM set_config('payonce.evidence', 'recheck', true);
-	UPDATE payonce.generation_task g
-	   SET status = 'SUBMITTED', reason = NULL, detail = NULL,
-	       parked_at = NULL, lease_owner = p_owner, lease_expires_at = 'infinity',
-	       remote_request_id = coalesce(g.remote_request_id, p_change.request_id),
-	       result = CASE WHEN p_change.op <> 'record' THEN g.result END,
-	       poll_url = coalesce(g.poll_url, p_change.poll_url),
-	       result_url = coalesce(g.result_url, p_change.result_url),
-	       cancel_url = coalesce(g.cancel_url, p_change.cancel_url),
-	       cost_actual = coalesce(g.cost_actual, p_change.cost),
-	       currency = coalesce(p_change.currency, g.currency),
-	       submitted_at = coalesce(g.submitted_at, v_now), send_until = NULL,
-	       poll_deadline_at = v_now + coalesce(p_change.deadline_s, 3600)
-		* interval '1 second',
-	       updated_at = v_now
-	 WHERE g.id = p_task RETURNING g.* INTO t;
+	PERFORM payonce.move_task(t, 'recheck_found', 'request id ' || t.remote_request_id, v_host);
 	PERFORM set_config('payonce.evidence', '', true);
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason,
-	    detail, host)
-	VALUES (t.id, t.attempt, 'OUTCOME_UNKNOWN', t.status, 'recheck_found',
-	    'request id ' || t.remote_request_id, v_host);
 	PERFORM payonce.note_shared_ids(v_host, ARRAY[t.id]);
 	PERFORM payonce.follow(v_host, b) FROM payonce.vendor_batch b
 	  WHERE b.carrier = t.id AND CASE WHEN b.is_open THEN payonce.may_gather() END;
@@ -333,10 +322,8 @@ BEGIN
 			THEN coalesce(payonce.safe_jsonb(c.result), g.result) ELSE g.result END
 		 WHERE g.id = t.id AND c.op = 'park' AND c.reason !~ '^lookup_'
 		   AND num_nonnulls(t.remote_request_id, t.result) > 0;
-		INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
-		    reason, detail, host)
-		VALUES (t.id, t.attempt, t.status, t.status, coalesce(c.reason,
-		    'lookup_failed'), c.detail, payonce.host_of(p_owner));
+		PERFORM payonce.add_event(t.id, t.attempt, t.status, coalesce(c.reason, 'lookup_failed'),
+		    c.detail, payonce.host_of(p_owner));
 	END IF;
 	RETURN true;
 END $$;

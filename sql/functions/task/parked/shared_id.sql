@@ -1,10 +1,9 @@
 -- shared_id.sql - one request id, two tasks.
 
--- A provider that gives one request id to two tasks answers from a cache, has
--- mixed them up, or lies: one of them gets the result of the other, and it may
--- have charged once or twice.  Both go on, for both were paid as far as anyone
--- here can tell; their stories and the log say so, once.
--- Its own statement, so that it sees two of one batch, too.
+-- Records, once, in the events and the log, that one of these tasks has another task's request id.
+-- Such a provider has answered from a cache or mixed them up, and may have charged once or twice.
+-- Both tasks go on, since both may have been paid for.  It runs after the statement that saved
+-- the ids, so that it also sees two tasks of one list.
 CREATE OR REPLACE FUNCTION payonce.note_shared_ids(p_host text, p_ids bigint[])
 RETURNS void
 LANGUAGE plpgsql
@@ -37,11 +36,8 @@ BEGIN
 		v_first := coalesce(v_first, format('tasks %s and %s have one '
 		    'request id of %s, %s', least(v.id, v.other),
 		    greatest(v.id, v.other), v.provider, v.request_id));
-		INSERT INTO payonce.task_event (task_id, attempt, from_status,
-		    to_status, reason, detail, host)
-		SELECT p.id, p.attempt, p.status, p.status,
-		    'request_id_shared', format('task %s of %s has it, too: '
-		    '%s', p.other, v.provider, v.request_id), p_host
+		PERFORM payonce.add_event(p.id, p.attempt, p.status, 'request_id_shared',
+		    format('task %s of %s has it, too: %s', p.other, v.provider, v.request_id), p_host)
 		  FROM (VALUES (v.id, v.attempt, v.status, v.other),
 			(v.other, v.other_attempt, v.other_status, v.id))
 			AS p(id, attempt, status, other)
@@ -82,14 +78,11 @@ BEGIN
 	    LIMIT 1);
 END $$;
 
--- A look-up in a provider's list has found a request with the input of p_id.  The
--- task whose request that may be as well; NULL: it can only be p_id's.  So another
--- task with that id, or with a request that looks alike and whose id nobody knows:
--- lost, still under way, or answered at once with the result.  Without this the
--- one hit that another task has paid for would be taken for a lost one.
--- The provider's name alone does not tell them apart: two names may share an
--- account ("like"), and then one list has the requests of both.
--- Each branch has an index.  p_echo: provider_find_echo().
+-- Returns another task that may own the request which a look-up has found by the input of p_id, or
+-- NULL if it can only be p_id's.  That is a task with this id, or one with a similar request whose
+-- id nobody knows, because it was lost, is still in flight, or had the result as its response.
+-- The provider's name does not tell them apart, since two names may share an account ("like").
+-- Each branch has an index.  p_echo is from provider_find_echo().
 CREATE OR REPLACE FUNCTION payonce.other_owner(p_id bigint, p_request_id text,
     p_echo json) RETURNS bigint
 LANGUAGE plpgsql
@@ -111,24 +104,25 @@ BEGIN
 		RETURN v_other;
 	END IF;
 	SELECT s.id INTO v_other FROM (
-		SELECT g.id, g.model, g.submit_started_at,
+		SELECT g.id, g.attempt, g.model, g.submit_started_at,
 		    g.remote_request_id, coalesce(g.sent_input, g.input) AS input
 		  FROM payonce.generation_task g
 		 WHERE g.status IN ('RUNNING', 'SUBMITTED') AND g.id <> t.id
 		UNION ALL
-		SELECT g.id, g.model, g.submit_started_at,
+		SELECT g.id, g.attempt, g.model, g.submit_started_at,
 		    g.remote_request_id, coalesce(g.sent_input, g.input)
 		  FROM payonce.generation_task g
 		 WHERE g.status = 'OUTCOME_UNKNOWN' AND g.id <> t.id
 		UNION ALL
-		SELECT g.id, g.model, g.submit_started_at, NULL,
+		SELECT g.id, g.attempt, g.model, g.submit_started_at, NULL,
 		    coalesce(g.sent_input, g.input)
 		  FROM payonce.generation_task g
 		 WHERE g.provider IS NOT NULL AND g.remote_request_id IS NULL
 		   AND g.finished_at > v_sent - interval '10 s'
 		UNION ALL
 		-- an earlier attempt, of this task as well
-		SELECT g.id, p.model, p.submit_started_at,
+		SELECT g.id, p.attempt, p.model,
+		    CASE p.action WHEN 'receipt' THEN p.superseded_at ELSE p.submit_started_at END,
 		    nullif(p.remote_request_id, p_request_id),
 		    coalesce(g.sent_input, g.input)
 		  FROM payonce.past_attempt p
@@ -136,7 +130,7 @@ BEGIN
 		 WHERE p.action = 'requeue' OR (p.action = 'receipt'
 		   AND p.cost_actual IS DISTINCT FROM 0)
 		UNION ALL
-		SELECT g.id, p.model, p.submit_started_at, p.remote_request_id,
+		SELECT g.id, p.attempt, p.model, p.submit_started_at, p.remote_request_id,
 		    coalesce(g.sent_input, g.input)
 		  FROM payonce.past_attempt p
 		  JOIN payonce.generation_task g ON g.id = p.task_id
@@ -144,7 +138,7 @@ BEGIN
 	 WHERE s.remote_request_id IS NULL
 	   AND s.model IS NOT DISTINCT FROM t.model
 	   -- no request takes longer, from its mark to its place in the list
-	   AND s.submit_started_at > v_sent - interval '1 hour'
+	   AND payonce.sent_before(s.id, s.attempt, s.submit_started_at) > v_sent - interval '1 hour'
 	   AND NOT EXISTS (SELECT FROM json_array_elements_text(p_echo) e
 		-- a purged input may have been any
 		WHERE s.input <> '{}' AND NOT payonce.may_look_alike(

@@ -54,14 +54,14 @@ LANGUAGE sql STABLE AS $$
 	      FROM payonce.generation_task p WHERE p.id = d.parent))
 $$;
 
--- Part of task_status_guard(): such a task, which was in flight or parked at that time, is
--- ending with a result.  Returns its row without that.
+-- Returns the row of such a task without its result, for task_status_guard().  The task was in
+-- flight or parked at the time of the take-back, and is ending now.
 CREATE OR REPLACE FUNCTION payonce.without_wrong_result(t payonce.generation_task, p_actor text)
 RETURNS payonce.generation_task LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
-	PERFORM payonce.resolve_keep_attempt(t, 'taken_back', p_actor, NULL, NULL, NULL);
+	PERFORM payonce.keep_attempt(t, 'taken_back', p_actor);
 	t.status := 'FAILED';
 	t.reason := 'taken_back';
 	t.detail := 'it was made from a result that was taken back';
@@ -69,20 +69,21 @@ BEGIN
 	RETURN t;
 END $$;
 
--- Fails the locked task t, and takes its result from every reader.
-CREATE OR REPLACE FUNCTION payonce.withhold_result(t payonce.generation_task, p_actor text,
-    p_detail text, p_cost numeric) RETURNS void
+-- Fails the task p_id, and takes its result from every reader.
+CREATE OR REPLACE FUNCTION payonce.withhold_result(p_id bigint, p_actor text, p_detail text,
+    p_cost numeric) RETURNS void
 LANGUAGE plpgsql AS $$
+DECLARE
+	t	payonce.generation_task := payonce.lock_task(p_id);
 BEGIN
-	PERFORM payonce.resolve_keep_attempt(t, 'taken_back', p_actor, p_detail, NULL, NULL);
-	UPDATE payonce.generation_task g
-	   SET status = 'FAILED', reason = 'taken_back', detail = p_detail, result = NULL,
-	       cost_actual = p_cost, parked_at = NULL, lease_owner = NULL, lease_expires_at = NULL,
-	       lease_token = nextval('payonce.lease_token_seq'), progress_note = NULL,
-	       finished_at = coalesce(g.finished_at, clock_timestamp()), updated_at = clock_timestamp()
-	 WHERE g.id = t.id;
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason, detail, actor)
-	VALUES (t.id, t.attempt, t.status, 'FAILED', 'taken_back', p_detail, p_actor);
+	PERFORM payonce.keep_attempt(t, 'taken_back', p_actor, p_detail);
+	t.status := 'FAILED';
+	t.reason := 'taken_back';
+	t.detail := p_detail;
+	t.result := NULL;
+	t.cost_actual := p_cost;
+	t.lease_token := nextval('payonce.lease_token_seq');
+	PERFORM payonce.move_task(t, 'taken_back', p_detail, NULL, p_actor);
 END $$;
 
 -- Takes the result of the locked task p from its dependents.  Those that have not used it wait
@@ -100,21 +101,19 @@ BEGIN
 	    ORDER BY g.id FOR NO KEY UPDATE
 	LOOP
 		-- This asks again, since it may also depend on an earlier one of this loop.
-		SELECT * INTO t FROM payonce.generation_task g WHERE g.id = t.id;
+		t := payonce.lock_task(t.id);
 		v_is_unsent := t.status IN ('WAITING', 'PENDING') OR t.status = 'RUNNING'
 		    AND t.provider IS NOT NULL AND num_nonnulls(t.submit_started_at, t.cancel_requested_at) = 0;
 		v_has_used := NOT v_is_unsent AND (t.provider IS NULL OR EXISTS (
 		    SELECT FROM payonce.references_in(t.input) r
 		     WHERE r.ref->>'from' = coalesce(p.fallback_for, p.step)));
 		IF v_is_unsent AND t.status <> 'WAITING' THEN
-			UPDATE payonce.generation_task g
-			   SET status = 'WAITING', start_by = NULL, lease_owner = NULL, lease_expires_at = NULL,
-			       lease_token = nextval('payonce.lease_token_seq'), updated_at = clock_timestamp()
-			 WHERE g.id = t.id;
-			INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason, actor)
-			VALUES (t.id, t.attempt, t.status, 'WAITING', 'parent_taken_back', p_actor);
+			t.status := 'WAITING';
+			t.start_by := NULL;
+			t.lease_token := nextval('payonce.lease_token_seq');
+			PERFORM payonce.move_task(t, 'parent_taken_back', NULL, NULL, p_actor);
 		ELSIF v_has_used AND t.status = 'SUCCEEDED' THEN
-			PERFORM payonce.withhold_result(t, p_actor,
+			PERFORM payonce.withhold_result(t.id, p_actor,
 			    'it was made from a result that was taken back', t.cost_actual);
 			PERFORM payonce.recall_dependents(t, NULL, p_actor);
 		END IF;
@@ -132,6 +131,8 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.park_as_before(p_id bigint, t payonce.generation_task,
     d payonce.past_attempt, p_actor text, p_note text) RETURNS void
 LANGUAGE plpgsql AS $$
+DECLARE
+	n	payonce.generation_task := payonce.with_attempt_of(payonce.lock_task(p_id), t);
 BEGIN
 	-- That may have been a wrong id as well.
 	IF (payonce.entering_decision(t.id, t.attempt, d.remote_request_id)).id IS NOT NULL THEN
@@ -143,25 +144,27 @@ BEGIN
 		d.result := NULL;
 		d.cost_actual := NULL;
 	END IF;
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status, reason, detail, actor)
-	SELECT g.id, t.attempt, g.status, 'OUTCOME_UNKNOWN', 'resolved_unadopt', p_note, p_actor
-	  FROM payonce.generation_task g WHERE g.id = p_id;
-	UPDATE payonce.generation_task g
-	   SET status = 'OUTCOME_UNKNOWN', reason = 'taken_back', detail = p_note,
-	       parked_at = clock_timestamp(), updated_at = clock_timestamp(), decided_by = NULL,
-	       lease_owner = NULL, lease_expires_at = NULL, lease_token = nextval('payonce.lease_token_seq'),
-	       is_id_unconfirmed = NULL, last_error = NULL, progress = NULL, progress_note = NULL,
-	       (remote_request_id, submitted_at, poll_url, result_url, cancel_url, result,
-		cost_estimated, cost_actual, currency) = (d.remote_request_id, d.submitted_at, d.poll_url,
-		d.result_url, d.cancel_url, d.result, d.cost_estimated, d.cost_actual, d.currency),
-	       (attempt, provider, model, follows_kind, sent_input, own_id, submit_started_at, mark_token,
-		send_until, key_digest, idempotency_key, idempotency_expires_at, lookup_until,
-		cancel_requested_at, cost_bound, is_guess, cost_source, cost_expected, expected_currency,
-		tariff, cost_announced) = (t.attempt, t.provider, t.model, t.follows_kind, t.sent_input,
-		t.own_id, t.submit_started_at, t.mark_token, t.send_until, t.key_digest, t.idempotency_key,
-		t.idempotency_expires_at, t.lookup_until, t.cancel_requested_at, t.cost_bound, t.is_guess,
-		t.cost_source, t.cost_expected, t.expected_currency, t.tariff, t.cost_announced)
-	 WHERE g.id = p_id;
+	SELECT d.remote_request_id, d.submitted_at, d.poll_url, d.result_url, d.cancel_url, d.result,
+	    d.trace_id, d.cost_estimated, d.cost_provisional, d.cost_uncorrected, d.cost_actual, d.currency
+	  INTO n.remote_request_id, n.submitted_at, n.poll_url, n.result_url, n.cancel_url, n.result,
+	    n.trace_id, n.cost_estimated, n.cost_provisional, n.cost_uncorrected, n.cost_actual, n.currency;
+	-- These belong to the wrong request.
+	n.is_id_unconfirmed := NULL;
+	n.result_at := NULL;
+	n.fetch_before := NULL;
+	n.cost_partial := NULL;
+	n.progress := NULL;
+	n.last_error := NULL;
+	n.decided_by := NULL;
+
+	n.status := 'OUTCOME_UNKNOWN';
+	n.reason := 'taken_back';
+	n.detail := p_note;
+	n.cancel_requested_at := t.cancel_requested_at;
+	-- A task that is parked already is parked anew.
+	n.parked_at := NULL;
+	n.lease_token := nextval('payonce.lease_token_seq');
+	PERFORM payonce.move_task(n, 'resolved_unadopt', p_note, NULL, p_actor);
 END $$;
 
 -- Replaces the locked task t by a parked one.  No other transaction sees that one unmarked.
@@ -172,11 +175,9 @@ DECLARE
 	v_fallback	payonce.generation_task := payonce.partner_of(t);
 	v_next		bigint := payonce.add_retry(t, payonce.current_parents(t.id), p_actor, p_note);
 	v_spare		bigint;
+	v_emptied	payonce.generation_task;
 BEGIN
-	UPDATE payonce.generation_task g SET status = 'PENDING' WHERE g.id = v_next AND g.status = 'WAITING';
-	UPDATE payonce.generation_task g
-	   SET status = 'RUNNING', lease_owner = p_actor, lease_token = 0, lease_expires_at = now()
-	 WHERE g.id = v_next;
+	UPDATE payonce.generation_task g SET sent_input = t.sent_input WHERE g.id = v_next;
 	PERFORM payonce.park_as_before(v_next, t, d, p_actor, p_note);
 	-- The receipt and the time of the request now belong to the new task.
 	UPDATE payonce.restored_task r SET task_id = v_next WHERE r.task_id = t.id;
@@ -186,12 +187,11 @@ BEGIN
 	UPDATE payonce.restored_mark m SET task_id = v_next WHERE m.task_id = t.id AND m.attempt = t.attempt;
 
 	-- The bill is that of the request's true owner, and the lost attempt is at risk again.
-	PERFORM payonce.withhold_result(t, p_actor, format('its request id was taken back; '
+	PERFORM payonce.withhold_result(t.id, p_actor, format('its request id was taken back; '
 	    'task %s has its place', v_next), 0);
-	UPDATE payonce.generation_task g
-	   SET remote_request_id = NULL, submit_started_at = NULL, own_id = NULL, poll_url = NULL,
-	       result_url = NULL, cancel_url = NULL, cost_actual = NULL, cost_estimated = NULL
-	 WHERE g.id = t.id;
+	v_emptied := payonce.at_attempt(payonce.lock_task(t.id), t.attempt);
+	v_emptied.decided_by := t.decided_by;
+	PERFORM payonce.move_task(v_emptied, NULL, NULL, NULL);
 	PERFORM payonce.recall_dependents(t, v_next, p_actor);
 	-- A fallback that has ended unsent is needed again if the step is requeued.
 	IF v_fallback.reason IN ('not_needed', 'not_tried') AND v_fallback.purged_at IS NULL THEN
@@ -201,7 +201,7 @@ BEGIN
 	END IF;
 END $$;
 
--- The action "unadopt" of resolve().  A repeat changes nothing.
+-- Takes back the entered id of a task, as the action "unadopt" of resolve().  A repeat changes nothing.
 CREATE OR REPLACE FUNCTION payonce.resolve_unadopt(p_id bigint, p_attempt int, p_actor text,
     p_note text) RETURNS void
 LANGUAGE plpgsql
@@ -214,7 +214,7 @@ DECLARE
 BEGIN
 	-- The job first, as in enqueue_job().
 	PERFORM payonce.lock_steps(g.job_id) FROM payonce.generation_task g WHERE g.id = p_id;
-	t := payonce.resolve_lock(p_id, p_attempt, 'unadopt', NULL, NULL);
+	t := payonce.resolve_lock(p_id, p_attempt, 'unadopt', NULL);
 	IF t.reason = 'taken_back' AND (t.status = 'OUTCOME_UNKNOWN' OR t.submit_started_at IS NULL
 	    AND t.retried_as IS NOT NULL) THEN
 		RETURN;
@@ -226,7 +226,7 @@ BEGIN
 	END IF;
 	d := payonce.entering_decision(t.id, t.attempt, t.remote_request_id);
 	PERFORM set_config('payonce.evidence', 'resolve', true);
-	PERFORM payonce.resolve_keep_attempt(t, 'unadopt', p_actor, p_note, NULL, NULL);
+	PERFORM payonce.keep_attempt(t, 'unadopt', p_actor, p_note);
 	IF t.status = 'SUBMITTED' THEN
 		PERFORM pg_notify('payonce_park', t.lease_token::text);
 	END IF;

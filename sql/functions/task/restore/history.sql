@@ -195,11 +195,10 @@ BEGIN
 	RETURN 0;
 END $$;
 
--- A person says that a host will not come back.  What its receipts know of
--- forgotten tasks is lost, so the old tasks that it may have sent are parked:
--- all of its paid kinds that no mark tells of.  That another host leases one
--- says nothing: the lease may be as old as the copy, and lost since.
--- Nobody can have sent a task whose ordered time is still ahead, or its dependents.
+-- Parks the older unmarked tasks of a waived host's paid kinds, and returns their number.  The
+-- host may have sent them, and its receipts are lost.  Another host's lease proves nothing, since
+-- it may be as old as the copy.  Nobody can have sent a task whose ordered time is still ahead, or
+-- its dependents.
 CREATE OR REPLACE FUNCTION payonce.park_waived(p_host payonce.host,
     p_history payonce.incarnation, p_detail text) RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER
@@ -208,6 +207,8 @@ AS $$
 DECLARE
 	v_now	timestamptz := clock_timestamp();
 	v_ids	bigint[];
+	v_id	bigint;
+	v	payonce.generation_task;
 	v_known_until	timestamptz;
 BEGIN
 	-- A task that a budget or a retry has deferred has a reason.
@@ -225,28 +226,17 @@ BEGIN
 		   AND NOT EXISTS (SELECT 1 FROM payonce.host h
 			WHERE t.kind = ANY (h.local_kinds))
 		 ORDER BY t.id FOR NO KEY UPDATE) s;
-	INSERT INTO payonce.task_event (task_id, attempt, from_status,
-	    to_status, reason, detail, host)
-	SELECT t.id, t.attempt, t.status, 'OUTCOME_UNKNOWN', 'host_waived',
-	    p_detail, p_host.owner
-	  FROM payonce.generation_task t WHERE t.id = ANY (v_ids);
-	UPDATE payonce.generation_task t
-	   SET status = 'PENDING'
-	 WHERE t.id = ANY (v_ids) AND t.status = 'WAITING';
-	UPDATE payonce.generation_task t
-	   SET status = 'RUNNING', lease_owner = p_host.owner,
-	       lease_token = 0, lease_expires_at = v_now
-	 WHERE t.id = ANY (v_ids) AND t.status = 'PENDING';
-	UPDATE payonce.generation_task t
-	   SET status = 'OUTCOME_UNKNOWN', submit_started_at = v_now,
-	       mark_token = NULL,
-	       -- nobody knows when it was sent, or how long it may run
-	       send_until = v_now + interval '10 minutes',
-	       lease_token = nextval('payonce.lease_token_seq'),
-	       reason = 'host_waived', detail = p_detail, parked_at = v_now,
-	       decided_by = NULL, due = true, lease_owner = NULL,
-	       lease_expires_at = NULL, updated_at = v_now
-	 WHERE t.id = ANY (v_ids);
+	FOREACH v_id IN ARRAY coalesce(v_ids, '{}') LOOP
+		v := payonce.task_without_input(v_id);
+		v.status := 'OUTCOME_UNKNOWN';
+		v.reason := 'host_waived';
+		v.detail := p_detail;
+		v.due := true;
+		-- Nobody knows when it was sent, or how long it may run.
+		v.submit_started_at := v_now;
+		v.send_until := v_now + interval '10 minutes';
+		PERFORM payonce.move_task(v, v.reason, p_detail, p_host.owner);
+	END LOOP;
 	-- sent_at() is then the earliest possible time.  The database has the host's marks up
 	-- to its last heartbeat before the loss.
 	IF p_host.seen_at < p_history.noted_at THEN
@@ -361,114 +351,4 @@ BEGIN
 	       left_at = CASE WHEN v_is_silent THEN h.seen_at ELSE h.left_at END
 	 WHERE h.owner = waive.host;
 	RETURN QUERY SELECT count(*), v_parked, v_freed FROM payonce.awaited;
-END $$;
-
--- Rows that know less than a receipt are brought to where it was written:
--- the attempt, then (submitted, result, rejected, sent) claimed and marked,
--- with a lease that is over.  "sent" is a request that left in a history
--- which this database may have forgotten, without a usable answer.  Returns
--- the tasks that it brought there.
-CREATE OR REPLACE FUNCTION payonce.recollect(p_host text, p_ids bigint[],
-    p_attempts int[], p_classes text[], p_created bigint[]) RETURNS bigint[]
-LANGUAGE plpgsql
-    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
-    SET enable_hashjoin = off SET enable_mergejoin = off
-AS $$
-DECLARE
-	v_now		timestamptz := clock_timestamp();
-	v_ids		bigint[];
-	v_attempts	int[];
-BEGIN
-	-- ids that the lost history gave are not given again
-	PERFORM setval('payonce.generation_task_id_seq', m.id)
-	   FROM (SELECT max(a.id) AS id FROM unnest(p_ids) AS a(id)) m,
-		payonce.generation_task_id_seq s
-	  WHERE m.id > s.last_value;
-	PERFORM payonce.detach_rows(p_host, p_ids, p_attempts, p_classes, p_created);
-
-	WITH last AS MATERIALIZED (
-		SELECT DISTINCT ON (a.id) a.id, a.attempt, a.class, a.created
-		  FROM unnest(p_ids, p_attempts, p_classes, p_created)
-			AS a(id, attempt, class, created)
-		 WHERE a.class IN ('submitted', 'result', 'rejected', 'sent')
-		 ORDER BY a.id, a.attempt DESC),
-	less AS MATERIALIZED (
-		SELECT t.id, l.attempt
-		  FROM last l JOIN payonce.generation_task t ON t.id = l.id
-		 WHERE payonce.is_task_of(t.created_at, l.created)
-		   AND ((t.attempt < l.attempt AND t.status IN ('WAITING',
-			'PENDING', 'RUNNING', 'OUTCOME_UNKNOWN'))
-		    -- Its poll would find the failure again, and buy the next attempt again.
-		    OR (t.attempt < l.attempt AND t.status = 'SUBMITTED' AND t.max_attempts > 1)
-		    -- An entered id would be denied again, and hide the attempt that followed.
-		    OR (t.attempt < l.attempt AND t.status = 'SUBMITTED' AND t.is_id_unconfirmed)
-		    OR (t.attempt = l.attempt AND (t.status = 'WAITING'
-			OR (t.status = 'PENDING' AND t.decided_by IS NULL)
-			OR (t.status = 'RUNNING' AND l.class = 'sent'
-			AND t.submit_started_at IS NULL))))
-		 ORDER BY t.id FOR NO KEY UPDATE OF t)
-	SELECT array_agg(s.id), array_agg(s.attempt) INTO v_ids, v_attempts
-	  FROM less s;
-	IF v_ids IS NULL THEN
-		RETURN '{}';
-	END IF;
-
-	-- an attempt that is passed over keeps its money facts
-	INSERT INTO payonce.past_attempt (task_id, attempt, status, reason,
-	    detail, provider, model, own_id, idempotency_key,
-	    idempotency_expires_at, lookup_until, submit_started_at,
-	    submitted_at, remote_request_id, poll_url, result_url, cancel_url,
-	    cost_estimated, cost_actual, currency, result, action,
-	    superseded_by)
-	SELECT t.id, t.attempt, t.status, t.reason, t.detail, t.provider,
-	    t.model, t.own_id, t.idempotency_key, t.idempotency_expires_at,
-	    t.lookup_until, t.submit_started_at, t.submitted_at,
-	    t.remote_request_id, t.poll_url, t.result_url, t.cancel_url,
-	    t.cost_estimated, t.cost_actual, t.currency, t.result, 'receipt',
-	    p_host
-	  FROM unnest(v_ids, v_attempts) AS a(id, attempt)
-	  JOIN payonce.generation_task t ON t.id = a.id
-	 WHERE t.attempt < a.attempt AND t.submit_started_at IS NOT NULL
-	   AND NOT payonce.has_free_failure(t.id, t.attempt);
-
-	INSERT INTO payonce.task_event (task_id, attempt, from_status,
-	    to_status, reason, detail, host)
-	SELECT t.id, a.attempt, t.status, CASE WHEN t.status
-	    = 'OUTCOME_UNKNOWN' THEN t.status ELSE 'RUNNING' END,
-	    'receipt_recollected', format('a receipt records a request of '
-	    'attempt %s, which this database had lost', a.attempt), p_host
-	  FROM unnest(v_ids, v_attempts) AS a(id, attempt)
-	  JOIN payonce.generation_task t ON t.id = a.id
-	 WHERE t.attempt <= a.attempt;
-
-	UPDATE payonce.generation_task t
-	   SET attempt = a.attempt, own_id = NULL, mark_token = NULL,
-	       status = CASE t.status WHEN 'SUBMITTED' THEN 'RUNNING' ELSE t.status END,
-	       lease_owner = CASE t.status WHEN 'SUBMITTED' THEN p_host ELSE t.lease_owner END,
-	       lease_expires_at = CASE t.status WHEN 'SUBMITTED' THEN v_now
-		ELSE t.lease_expires_at END,
-	       send_until = NULL,
-	       idempotency_key = NULL,
-	       idempotency_expires_at = NULL, lookup_until = NULL,
-	       remote_request_id = NULL, submitted_at = NULL, poll_url = NULL,
-	       result_url = NULL, cancel_url = NULL, result = NULL,
-	       cost_actual = NULL, decided_by = NULL, is_id_unconfirmed = NULL
-	  FROM unnest(v_ids, v_attempts) AS a(id, attempt)
-	 WHERE t.id = a.id AND t.attempt < a.attempt
-	   AND t.finished_at IS NULL;
-	-- The reservation was lost with the mark, but budgets must count the request.
-	UPDATE payonce.generation_task t SET (cost_estimated, currency) = (
-		SELECT e.cost, coalesce(e.currency, t.currency)
-		  FROM payonce.base_estimate(t.kind, nullif(t.input, '{}'), t.model) e)
-	 WHERE t.id = ANY (v_ids) AND t.cost_estimated IS NULL;
-	UPDATE payonce.generation_task t SET status = 'PENDING'
-	 WHERE t.id = ANY (v_ids) AND t.status = 'WAITING';
-	UPDATE payonce.generation_task t
-	   SET status = 'RUNNING', lease_owner = p_host,
-	       lease_token = nextval('payonce.lease_token_seq'),
-	       lease_expires_at = v_now, due = true,
-	       submit_started_at = coalesce(t.submit_started_at, v_now),
-	       updated_at = v_now
-	 WHERE t.id = ANY (v_ids) AND t.status IN ('PENDING', 'RUNNING');
-	RETURN v_ids;
 END $$;

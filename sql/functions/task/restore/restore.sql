@@ -68,19 +68,6 @@ BEGIN
 	    WHERE r.task_id = p_task AND r.lacks_input);
 END $$;
 
--- When the task's request was sent, for finding it at the provider.  After a restore this is
--- a host's time, so no lease, deadline or budget may use it (law 9).  With the reason
--- host_waived, the request was sent at some later time, if at all.
-CREATE OR REPLACE FUNCTION payonce.sent_at(t payonce.generation_task) RETURNS timestamptz
-LANGUAGE plpgsql STABLE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
-AS $$
-BEGIN
-	RETURN coalesce((SELECT m.sent_at FROM payonce.restored_mark m
-	    WHERE m.task_id = t.id AND m.attempt = t.attempt
-	      AND t.submit_started_at IS NOT NULL), t.submit_started_at);
-END $$;
-
 -- Whether this is the input that a restored task was ordered with, apart from signatures.
 -- A gateway call has no digest, and never gets its input back.
 CREATE OR REPLACE FUNCTION payonce.is_lost_input(p_task bigint, p_input jsonb)
@@ -286,13 +273,12 @@ BEGIN
 	 ORDER BY c.task_id LIMIT 1 FOR UPDATE OF t;
 END $$;
 
--- Finds or creates the row for a lost order.  apply_receipts() then marks it.
+-- Finds or creates the row for a lost order.  apply_receipt() then marks it.
 CREATE OR REPLACE FUNCTION payonce.restore_order(p_host text, p_id bigint,
     p_created_us bigint, o jsonb) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
-	v_created	timestamptz := to_timestamp(0)
-			    + p_created_us * interval '1 microsecond';
+	v_created	timestamptz := payonce.time_of_us(p_created_us);
 	v_key		text := o->>'key';
 	v_job		bigint := (o->>'job')::bigint;
 	v_holder	payonce.generation_task;
@@ -355,13 +341,6 @@ BEGIN
 	INSERT INTO payonce.restored_task VALUES (p_id, p_created_us, v_task,
 	    v_task IS DISTINCT FROM v_holder.id, o->>'digest', o ? 'needs_media',
 	    CASE WHEN o ? 'step' AND concat(o->>'key', o->>'job_key') NOT LIKE 'batch %' THEN v_job END);
-	UPDATE payonce.generation_task t
-	   SET provider = o->>'provider', model = o->>'model',
-	       follows_kind = (o->>'follows_kind')::boolean,
-	       own_id = o->>'own_id', (cost_estimated, currency) = (
-		SELECT e.cost, e.currency FROM payonce.base_estimate(t.kind,
-		    nullif(t.input, '{}'), o->>'model') e)
-	 WHERE t.id = v_task;
 	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
 	    reason, detail, host)
 	SELECT t.id, t.attempt, CASE WHEN t.id = v_holder.id THEN t.status END,
@@ -371,23 +350,20 @@ END $$;
 
 -- Restores the tasks of these receipts that are missing and were not purged.
 -- Newest first: where a key was passed on, its last task keeps it.
-CREATE OR REPLACE FUNCTION payonce.restore_orders(p_host text, p_ids bigint[],
-    p_created bigint[], p_classes text[], p_orders text[]) RETURNS void
-LANGUAGE plpgsql
+CREATE OR REPLACE FUNCTION payonce.restore_orders(p_host text, p_receipts payonce.receipt[])
+RETURNS void LANGUAGE plpgsql
     SET enable_hashjoin = on
 AS $$
 DECLARE
 	r	record;
 BEGIN
 	FOR r IN WITH missing AS MATERIALIZED (
-		SELECT DISTINCT ON (a.id) a.*
-		  FROM unnest(p_ids, p_created, p_classes, p_orders)
-			WITH ORDINALITY AS a(id, us, class, json, n)
-		 WHERE a.class IN ('submitted', 'result', 'sent', 'sending')
-		   AND a.json IS NOT NULL AND NOT EXISTS (
+		SELECT DISTINCT ON (a.id) a.id, a.created_us AS us, a.order_json AS json
+		  FROM unnest(p_receipts) a
+		 WHERE payonce.may_be_billed(a) AND a.order_json IS NOT NULL AND NOT EXISTS (
 			SELECT FROM payonce.generation_task t WHERE t.id = a.id
-			   AND payonce.is_task_of(t.created_at, a.us) OFFSET 0)
-		 ORDER BY a.id, a.n DESC)
+			   AND payonce.is_task_of(t.created_at, a.created_us) OFFSET 0)
+		 ORDER BY a.id, a.attempt DESC)
 	    SELECT m.* FROM missing m WHERE NOT EXISTS (
 		SELECT FROM payonce.purge_log l,
 		    unnest(l.tasks, l.created_us) AS p(id, us)
@@ -408,155 +384,6 @@ BEGIN
 		  WHERE NOT EXISTS (SELECT FROM payonce.restored_task x
 			WHERE x.lost_id = r.id AND x.created_us = r.us);
 	END LOOP;
-END $$;
-
--- Repeats the lost purge of tasks whose receipts it had already erased.
-CREATE OR REPLACE FUNCTION payonce.purge_again(p_host text, p_ids bigint[])
-RETURNS void LANGUAGE plpgsql AS $$
-DECLARE
-	v_ids	bigint[] := ARRAY(SELECT t.id FROM payonce.generation_task t
-		    WHERE t.id = ANY (p_ids) AND t.result = '{"purged": true}'
-		      AND (t.status IN ('RUNNING', 'SUBMITTED')) IS TRUE
-		    ORDER BY t.id FOR NO KEY UPDATE);
-BEGIN
-	IF v_ids = '{}' THEN
-		RETURN;
-	END IF;
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
-	    reason, host)
-	SELECT t.id, t.attempt, t.status, 'SUCCEEDED', 'done', p_host
-	  FROM payonce.generation_task t WHERE t.id = ANY (v_ids);
-	UPDATE payonce.generation_task t
-	   SET status = 'SUCCEEDED', lease_owner = NULL, lease_expires_at = NULL,
-	       finished_at = clock_timestamp()
-	 WHERE t.id = ANY (v_ids);
-	PERFORM payonce.purge_content(v_ids);
-END $$;
-
--- If a claim was lost with its mark, the row has no provider, or that of an earlier claim.
--- Its kind may have changed since, so only the receipt says where the request went.
-CREATE OR REPLACE FUNCTION payonce.restore_providers(p_ids bigint[], p_attempts int[],
-    p_created bigint[], p_classes text[], p_orders text[]) RETURNS void
-LANGUAGE plpgsql AS $$
-DECLARE
-	r	record;
-BEGIN
-	FOR r IN SELECT t.id, a.json::jsonb AS o
-	    FROM unnest(p_ids, p_attempts, p_created, p_classes, p_orders)
-		AS a(id, attempt, us, class, json)
-	    JOIN payonce.generation_task t ON t.id = a.id AND t.attempt = a.attempt
-	   WHERE a.class IN ('submitted', 'result', 'sent') AND a.json IS NOT NULL
-	     AND payonce.is_task_of(t.created_at, a.us) AND t.submit_started_at IS NOT NULL
-	     AND num_nonnulls(t.mark_token, t.finished_at) = 0
-	LOOP
-		UPDATE payonce.generation_task t
-		   SET provider = r.o->>'provider', model = r.o->>'model',
-		       follows_kind = (r.o->>'follows_kind')::boolean
-		 WHERE t.id = r.id AND r.o ? 'provider'
-		   AND (t.provider, t.model) IS DISTINCT FROM (r.o->>'provider', r.o->>'model');
-		-- A search of the provider may need the id that the claim had chosen.
-		UPDATE payonce.generation_task t SET own_id = r.o->>'own_id'
-		 WHERE t.id = r.id AND t.own_id IS NULL AND r.o ? 'own_id';
-	END LOOP;
-	-- The same holds for a request that its row could not take, which has no mark.
-	UPDATE payonce.past_attempt p
-	   SET provider = a.json::jsonb->>'provider', model = a.json::jsonb->>'model'
-	  FROM unnest(p_ids, p_attempts, p_created, p_classes, p_orders)
-		AS a(id, attempt, us, class, json)
-	 WHERE p.task_id = a.id AND p.attempt = a.attempt
-	   AND p.action = 'receipt' AND p.submit_started_at IS NULL
-	   AND a.class IN ('submitted', 'result', 'sent') AND a.json LIKE '%"provider"%'
-	   AND EXISTS (SELECT FROM payonce.generation_task t
-		WHERE t.id = p.task_id AND payonce.is_task_of(t.created_at, a.us));
-END $$;
-
--- apply_receipts() for receipts that carry their orders.  The class 'sending'
--- is a request in flight; it only restores a task, and has no verdict.
--- moved_to: the host must rename the attempt's files to this task number.
-CREATE OR REPLACE FUNCTION payonce.replay_receipts(p_host text, p_ids bigint[],
-    p_attempts int[], p_classes text[], p_request_ids text[],
-    p_poll_urls text[], p_result_urls text[], p_cancel_urls text[],
-    p_results text[], p_costs text[], p_currencies text[], p_reasons text[],
-    p_details text[], p_poll_deadline_s int[], p_created bigint[],
-    p_tokens bigint[], p_orders text[], p_sent_s bigint[])
-RETURNS TABLE (id bigint, attempt int, verdict text, moved_to bigint)
-LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp SET jit = off
-    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
-    SET enable_hashjoin = off SET enable_mergejoin = off
-AS $$
-#variable_conflict use_column
-DECLARE
-	v_ids		bigint[];
-	v_created	bigint[];
-	v_classes	text[];
-	v_results	text[];
-	v_moved		bigint[];
-	v_verdicts	json;
-BEGIN
-	PERFORM payonce.restore_orders(p_host, p_ids, p_created, p_classes,
-	    p_orders);
-	SELECT array_agg(CASE WHEN t.id IS NOT NULL OR a.class <> 'sending'
-		THEN coalesce(t.id, a.id) END ORDER BY a.n),
-	    array_agg(CASE WHEN t.id IS NULL THEN a.us ELSE 0 END ORDER BY a.n),
-	    array_agg(replace(a.class, 'sending', 'sent') ORDER BY a.n),
-	    array_agg(CASE WHEN m.id IS NULL THEN a.result ELSE replace(a.result,
-		format('/artifacts/%s.%s/', a.id, a.attempt),
-		format('/artifacts/%s.%s/', m.id, a.attempt)) END ORDER BY a.n),
-	    array_agg(m.id ORDER BY a.n)
-	  INTO v_ids, v_created, v_classes, v_results, v_moved
-	  FROM unnest(p_ids, p_attempts, p_created, p_classes, p_results)
-		WITH ORDINALITY AS a(id, attempt, us, class, result, n)
-	  LEFT JOIN payonce.restored_task r
-	    ON r.lost_id = a.id AND r.created_us = a.us
-	  LEFT JOIN payonce.generation_task t ON t.id = r.task_id
-	  -- Files under that number may belong to another task by now.
-	  LEFT JOIN LATERAL (SELECT t.id WHERE t.id <> a.id
-		AND t.finished_at IS NULL AND a.class <> 'sending'
-		AND NOT EXISTS (SELECT FROM payonce.generation_task u
-		    WHERE u.id = a.id
-		      AND u.status NOT IN ('WAITING', 'PENDING'))) m ON true;
-
-	PERFORM payonce.restore_attempts(p_host, a.id, a.attempt, a.us, a.json::jsonb)
-	   FROM unnest(v_ids, p_attempts, v_created, v_classes, p_orders)
-		AS a(id, attempt, us, class, json)
-	  WHERE a.class IN ('submitted', 'result', 'rejected', 'sent') AND a.json LIKE '%"attempts"%';
-	-- On its own, since a join that needs no verdict would skip the call.
-	SELECT json_agg(v) INTO v_verdicts FROM payonce.apply_receipts(p_host,
-	    v_ids, p_attempts, v_classes, p_request_ids, p_poll_urls,
-	    p_result_urls, p_cancel_urls, v_results, p_costs, p_currencies,
-	    p_reasons, p_details, p_poll_deadline_s, v_created, p_tokens) v;
-	PERFORM payonce.restore_providers(v_ids, p_attempts, v_created, v_classes, p_orders);
-	PERFORM payonce.restore_rows(p_host, a.id, a.us, a.json::jsonb)
-	   FROM unnest(v_ids, v_created, v_classes, p_orders) AS a(id, us, class, json)
-	  WHERE a.class IN ('submitted', 'sent') AND CASE WHEN a.json LIKE '%"rows"%'
-		THEN a.json::jsonb ? 'rows' END;
-	RETURN QUERY
-	SELECT p_ids[a.n], v.attempt,
-	    -- Such a task was purged, or it bought nothing.
-	    CASE WHEN v.verdict = 'unknown' AND p_orders[a.n] IS NOT NULL
-	    THEN 'known' ELSE v.verdict END, v_moved[a.n]
-	  FROM unnest(v_ids, p_attempts) WITH ORDINALITY AS a(id, attempt, n)
-	  JOIN json_to_recordset(v_verdicts)
-		AS v(id bigint, attempt int, verdict text)
-	    ON v.id = a.id AND v.attempt = a.attempt
-	 WHERE p_classes[a.n] <> 'sending';
-
-	PERFORM payonce.purge_again(p_host, v_ids);
-	-- A mark without a token was written from a receipt, with the present time.
-	INSERT INTO payonce.restored_mark (task_id, attempt, sent_at)
-	SELECT t.id, t.attempt, to_timestamp(a.sent_s)
-	  FROM unnest(v_ids, p_attempts, v_created, p_sent_s) AS a(id, attempt, us, sent_s)
-	  JOIN payonce.generation_task t ON t.id = a.id AND t.attempt = a.attempt
-	 WHERE a.sent_s > 0 AND payonce.is_task_of(t.created_at, a.us)
-	   AND t.submit_started_at IS NOT NULL AND num_nonnulls(t.mark_token, t.finished_at) = 0
-	    ON CONFLICT DO NOTHING;
-	-- The worker may yet report that it sent nothing.
-	UPDATE payonce.generation_task t SET mark_token = a.token
-	  FROM unnest(v_ids, p_attempts, p_classes, p_tokens)
-		AS a(id, attempt, class, token)
-	 WHERE t.id = a.id AND a.class = 'sending' AND t.attempt = a.attempt
-	   AND t.submit_started_at IS NOT NULL AND t.mark_token IS NULL;
 END $$;
 
 -- The host has replayed its receipts once, and so restored all of its orders.

@@ -80,48 +80,40 @@ RETURNS void LANGUAGE plpgsql
     SET enable_seqscan = off
 AS $$
 DECLARE
-	-- detach_rows() goes on to an attempt that was sent.
-	v_replaced	bigint[] := CASE WHEN p_reason <> 'receipt_recollected'
-			    THEN payonce.replaced_rows(p_ids) END;
+	v_replaced	bigint[] := payonce.replaced_rows(p_ids);
+	v_canceled	bigint[];
+	v_id		bigint;
+	t		payonce.generation_task;
+	v_kept		payonce.generation_task;
 BEGIN
-	INSERT INTO payonce.past_attempt (task_id, attempt, status, reason, detail,
-	    provider, model, own_id, submit_started_at, cost_estimated, cost_actual,
-	    currency, action, superseded_by)
-	SELECT t.id, t.attempt, t.status, p_reason, t.detail, t.provider, t.model, t.own_id,
-	    t.submit_started_at, t.cost_estimated,
-	    CASE p_action WHEN 'released' THEN 0 END, t.currency, p_action, p_host
-	  FROM payonce.generation_task t
-	 WHERE t.id = ANY (p_ids) AND t.submit_started_at IS NOT NULL;
 	PERFORM set_config('payonce.evidence', 'carrier', true);
-	WITH old AS (
-		SELECT t.id, t.status, t.attempt, t.cancel_requested_at IS NOT NULL
-		    OR p_is_canceled AS is_canceled
-		  FROM payonce.generation_task t WHERE t.id = ANY (p_ids)),
-	upd AS (
-		UPDATE payonce.generation_task t
-		   SET status = 'PENDING', attempt = t.attempt + 1,
-		       reason = CASE WHEN t.due THEN p_reason ELSE t.reason END,
-		       detail = CASE WHEN NOT t.due OR p_reason = 'batch_retry'
-			THEN t.detail END,
-		       files_host = CASE WHEN payonce.wants_half_price(t)
-			THEN payonce.batch_owner() ELSE '' END,
-		       lease_owner = NULL, lease_expires_at = NULL, own_id = NULL,
-		       submit_started_at = NULL, mark_token = NULL, send_until = NULL,
-		       remote_request_id = NULL, submitted_at = NULL,
-		       cost_estimated = NULL, cancel_requested_at = NULL,
-		       parked_at = NULL, updated_at = clock_timestamp()
-		  FROM old WHERE t.id = old.id
-		RETURNING t.id, old.attempt, old.status AS was, t.status, t.detail,
-		    old.is_canceled),
-	ev AS (
-		INSERT INTO payonce.task_event (task_id, attempt, from_status,
-		    to_status, reason, detail, host)
-		SELECT u.id, u.attempt, u.was, u.status, p_reason, u.detail, p_host
-		  FROM upd u)
-	SELECT array_agg(u.id) INTO p_ids FROM upd u WHERE u.is_canceled;
+	FOREACH v_id IN ARRAY p_ids LOOP
+		t := payonce.lock_task(v_id);
+		IF t.cancel_requested_at IS NOT NULL OR p_is_canceled THEN
+			v_canceled := v_canceled || t.id;
+		END IF;
+		IF t.submit_started_at IS NOT NULL THEN
+			v_kept := t;
+			v_kept.reason := p_reason;
+			-- A row's request id is only its own id.
+			v_kept.remote_request_id := NULL;
+			v_kept.cost_actual := CASE p_action WHEN 'released' THEN 0 END;
+			PERFORM payonce.keep_attempt(v_kept, p_action, p_host);
+		END IF;
+		t := payonce.at_attempt(t, t.attempt + 1);
+		t.status := 'PENDING';
+		t.files_host := CASE WHEN payonce.wants_half_price(t) THEN payonce.batch_owner() ELSE '' END;
+		t.cancel_requested_at := NULL;
+		-- A row that a budget has deferred keeps that reason.
+		IF t.due THEN
+			t.reason := p_reason;
+			t.detail := CASE WHEN p_reason = 'batch_retry' THEN t.detail END;
+		END IF;
+		PERFORM payonce.move_task(t, p_reason, t.detail, p_host);
+	END LOOP;
 	PERFORM set_config('payonce.evidence', '', true);
 	PERFORM payonce.withdraw(v_replaced) WHERE v_replaced <> '{}';
-	PERFORM payonce.cancel(a.id) FROM unnest(p_ids) a(id);
+	PERFORM payonce.cancel(a.id) FROM unnest(v_canceled) a(id);
 END $$;
 
 -- After a full queue: wait for our other vendor batches, or else halve the size.  A
@@ -177,9 +169,9 @@ BEGIN
 	 WHERE b.own_id = p_own_id;
 END $$;
 
--- The carrier c has no mark: it was never sent, was refused, or a person has
--- requeued it.  Its rows return to the queue, or fail with it.  worker/submit/load.c
--- gives the reasons that end in "_busy" and "_full".
+-- Returns the rows of the unmarked carrier c to the queue, or fails them with it.  c was never sent,
+-- was refused, or was requeued by a person.  worker/submit/load.c gives the reasons that end in
+-- "_busy" and "_full".
 CREATE OR REPLACE FUNCTION payonce.dissolve(p_host text, b payonce.vendor_batch,
     c payonce.generation_task, p_ids bigint[])
 RETURNS void LANGUAGE plpgsql
@@ -190,6 +182,9 @@ DECLARE
 		    WHERE p.task_id = c.id AND p.action = 'requeue');
 	v_is_busy boolean := c.attempt > 1 AND c.reason ~ '^http_\d+_busy$';
 BEGIN
+	IF v_actor IS NULL THEN
+		PERFORM payonce.bill_past_rows(b, '{"rest": "unsent"}');
+	END IF;
 	IF v_actor IS NOT NULL THEN
 		PERFORM payonce.requeue_rows(v_actor, p_ids, 'resolved', 'requeue');
 	ELSIF c.status = 'FAILED' AND c.result ? 'lines' THEN
@@ -298,29 +293,25 @@ RETURNS void LANGUAGE plpgsql
     SET enable_seqscan = off
     SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
+DECLARE
+	v_row	record;
+	t	payonce.generation_task;
+	v_event	text;
 BEGIN
 	PERFORM set_config('payonce.evidence', 'carrier', true);
-	WITH old AS (
-		SELECT t.id, t.status, t.submit_started_at IS NULL AS is_new,
-		    b.own_id || '-' || a.n AS own_id
-		  FROM unnest(b.tasks) WITH ORDINALITY a(id, n)
-		  JOIN payonce.generation_task t ON t.id = a.id
-		 WHERE (a.id = ANY (p_ids)) IS TRUE),
-	upd AS (
-		UPDATE payonce.generation_task t
-		   SET status = 'SUBMITTED', reason = NULL, detail = NULL,
-		       lease_owner = payonce.batch_owner(), lease_expires_at = 'infinity',
-		       own_id = old.own_id, remote_request_id = old.own_id,
-		       submit_started_at = c.submit_started_at,
-		       submitted_at = c.submit_started_at, send_until = c.send_until,
-		       parked_at = NULL, due = true, updated_at = clock_timestamp()
-		  FROM old WHERE t.id = old.id
-		RETURNING t.id, t.attempt, old.status, old.is_new)
-	INSERT INTO payonce.task_event (task_id, attempt, from_status, to_status,
-	    reason, detail, host)
-	SELECT u.id, u.attempt, u.status, 'SUBMITTED', CASE WHEN u.is_new
-	    THEN 'marked' ELSE 'accepted' END, 'with task ' || c.id, p_host
-	  FROM upd u;
+	FOR v_row IN SELECT a.id, a.n FROM unnest(b.tasks) WITH ORDINALITY a(id, n) WHERE a.id = ANY (p_ids) LOOP
+		t := payonce.task_without_input(v_row.id);
+		v_event := CASE WHEN t.submit_started_at IS NULL THEN 'marked' ELSE 'accepted' END;
+		t.own_id := b.own_id || '-' || v_row.n;
+		-- A carrier that was canceled after its mark was lost has none.
+		t.submit_started_at := coalesce(c.submit_started_at, t.submit_started_at);
+		t.submitted_at := t.submit_started_at;
+		t := payonce.accepted(t, t.own_id, NULL);
+		t.send_until := c.send_until;
+		t.lease_owner := payonce.batch_owner();
+		t.lease_expires_at := 'infinity';
+		PERFORM payonce.move_task(t, v_event, 'with task ' || c.id, p_host);
+	END LOOP;
 	PERFORM set_config('payonce.evidence', '', true);
 END $$;
 

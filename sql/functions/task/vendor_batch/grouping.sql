@@ -303,8 +303,8 @@ BEGIN
 	   WHERE b.carrier = ANY (v_ids) AND c.provider = ANY (p_providers));
 END $$;
 
--- The input of a carrier that was sent: its open rows by their numbers, and whether
--- its request id is only a person's word.
+-- Returns the input of a carrier that was sent: by their numbers, the rows whose lines are still
+-- needed, and whether its request id is only a person's word.
 CREATE OR REPLACE FUNCTION payonce.roster_of(b payonce.vendor_batch, p_request_id text)
 RETURNS json LANGUAGE plpgsql STABLE
     SET enable_seqscan = off
@@ -314,11 +314,16 @@ BEGIN
 	RETURN json_build_object('adopted', (SELECT true FROM payonce.past_attempt p
 		WHERE p.task_id = b.carrier AND p.action = 'adopt'
 		  AND p.remote_request_id IS DISTINCT FROM p_request_id LIMIT 1),
-	    'rows', (SELECT json_agg((SELECT json_build_object('task', t.id, 'attempt',
-		    t.attempt) FROM payonce.generation_task t WHERE t.id = a.id) ORDER BY a.n)
-		FROM (SELECT r.n, max(r.id) FROM (SELECT o.n, o.id FROM payonce.rows_of(b) o
-		    UNION ALL SELECT generate_series(1, cardinality(b.tasks)), NULL) r
-		  GROUP BY r.n) a(n, id)));
+	    'rows', (SELECT json_agg(a.task ORDER BY a.n) FROM (
+		SELECT DISTINCT ON (r.n) r.n, r.task FROM (
+			SELECT o.n, (SELECT json_build_object('task', t.id, 'attempt', t.attempt)
+			    FROM payonce.generation_task t WHERE t.id = o.id) FROM payonce.rows_of(b) o
+			UNION ALL
+			SELECT o.n, json_build_object('task', o.id, 'attempt', o.attempt)
+			  FROM payonce.past_rows_of(b) o
+			UNION ALL
+			SELECT generate_series(1, cardinality(b.tasks)), NULL) r(n, task)
+		 ORDER BY r.n, r.task IS NULL) a));
 END $$;
 
 -- A claimed carrier gets its rows as its input.  If it is still to be sent, that
@@ -355,109 +360,4 @@ BEGIN
 	HAVING count(*) = cardinality(b.tasks);
 	c.input := coalesce(c.input, json_build_object('file', b.upload)::text);
 	RETURN c;
-END $$;
-
--- Receipts show that these attempts were sent.  A row that the database still has
--- in an earlier vendor batch, or in an unsent one, had left it by then.
-CREATE OR REPLACE FUNCTION payonce.detach_rows(p_host text, p_ids bigint[],
-    p_attempts int[], p_classes text[], p_created bigint[]) RETURNS void
-LANGUAGE plpgsql
-    SET enable_seqscan = off
-    SET enable_hashjoin = off SET enable_mergejoin = off
-AS $$
-DECLARE
-	v_ids		bigint[];
-	v_attempts	int[];
-BEGIN
-	SELECT array_agg(s.id), array_agg(s.attempt) INTO v_ids, v_attempts FROM (
-		SELECT t.id, max(a.attempt) AS attempt
-		  FROM unnest(p_ids, p_attempts, p_classes, p_created)
-			AS a(id, attempt, class, us)
-		  JOIN payonce.generation_task t ON t.id = a.id
-		 WHERE t.lease_owner = payonce.batch_owner()
-		   AND a.class IN ('submitted', 'result', 'rejected', 'sent')
-		   AND payonce.is_task_of(t.created_at, a.us)
-		   AND t.attempt < a.attempt + (t.submit_started_at IS NULL)::int
-		 GROUP BY t.id) s;
-	IF v_ids IS NULL THEN
-		RETURN;
-	END IF;
-	-- They go on to the receipt's attempt: no cancel or lost input may end them.
-	UPDATE payonce.generation_task t
-	   SET cancel_requested_at = NULL WHERE t.id = ANY (v_ids);
-	PERFORM set_config('payonce.is_detaching', 'on', true);
-	PERFORM payonce.requeue_rows(p_host, v_ids, 'receipt_recollected', 'released');
-	PERFORM set_config('payonce.is_detaching', '', true);
-	UPDATE payonce.generation_task t SET attempt = a.attempt, files_host = ''
-	  FROM unnest(v_ids, v_attempts) a(id, attempt) WHERE t.id = a.id;
-END $$;
-
--- After a carrier's receipt was applied: restores and marks the rows that it lists.
-CREATE OR REPLACE FUNCTION payonce.restore_rows(p_host text, p_carrier bigint,
-    p_created_us bigint, o jsonb) RETURNS void
-LANGUAGE plpgsql
-    SET enable_seqscan = off
-AS $$
-DECLARE
-	c		payonce.generation_task;
-	b		payonce.vendor_batch;
-	v_ids		bigint[];
-	v_created	bigint[];
-	v_attempts	int[];
-	v_sent		text[];
-	v_orders	text[];
-BEGIN
-	SELECT * INTO c FROM payonce.generation_task t WHERE t.id = p_carrier
-	   AND payonce.is_task_of(t.created_at, p_created_us) FOR NO KEY UPDATE;
-	-- Only proof or a person gives a carrier a second attempt, or fails it unmarked.
-	IF NOT FOUND OR c.attempt > 1 OR (c.submit_started_at IS NULL
-	    AND c.status <> 'CANCELED') OR EXISTS (SELECT FROM payonce.vendor_batch v
-		WHERE v.own_id = o->>'own_id' AND v.carrier > c.id) THEN
-		RETURN;
-	END IF;
-	-- An earlier carrier with this own id was refused (try_again()).
-	PERFORM payonce.free_own_id(v.own_id) FROM payonce.vendor_batch v
-	  WHERE v.own_id = o->>'own_id' AND v.carrier < c.id;
-	SELECT array_agg(r.id ORDER BY r.n), array_agg(r.created ORDER BY r.n),
-	    array_agg(r.attempt ORDER BY r.n), array_agg('sent'::text),
-	    array_agg(r.json::text ORDER BY r.n)
-	  INTO v_ids, v_created, v_attempts, v_sent, v_orders
-	  FROM ROWS FROM (jsonb_to_recordset(o->'rows') AS (id bigint, created bigint,
-		attempt int, "order" jsonb)) WITH ORDINALITY r(id, created, attempt, json, n);
-	PERFORM payonce.restore_orders(p_host, v_ids, v_created, v_sent, v_orders);
-	SELECT array_agg(coalesce(r.task_id, a.id) ORDER BY a.n),
-	    array_agg(CASE WHEN r.task_id IS NULL THEN a.us ELSE 0 END ORDER BY a.n)
-	  INTO v_ids, v_created
-	  FROM unnest(v_ids, v_created) WITH ORDINALITY a(id, us, n)
-	  LEFT JOIN payonce.restored_task r ON r.lost_id = a.id AND r.created_us = a.us;
-	INSERT INTO payonce.vendor_batch AS v (carrier, kind, job_id, own_id, tasks,
-	    is_open)
-	SELECT c.id, o #>> '{rows,0,order,kind}', (SELECT t.job_id
-	    FROM payonce.generation_task t WHERE t.id = v_ids[1]), o->>'own_id', v_ids,
-	    c.finished_at IS NULL
-	ON CONFLICT (carrier) DO UPDATE SET tasks = EXCLUDED.tasks RETURNING v.* INTO b;
-	UPDATE payonce.kind k SET has_half_price = true
-	 WHERE k.kind = b.kind AND k.has_half_price IS NULL;
-	UPDATE payonce.generation_task t
-	   SET cost_estimated = 0, lookup_until = coalesce(t.lookup_until,
-		clock_timestamp() + interval '2 days')
-	 WHERE t.id = c.id AND t.finished_at IS NULL;
-	v_ids := payonce.recollect(p_host, v_ids, v_attempts, v_sent, v_created);
-	IF v_ids = '{}' THEN
-		RETURN;
-	END IF;
-	UPDATE payonce.generation_task t
-	   SET provider = o #>> '{rows,0,order,provider}', model = c.model,
-	       files_host = '', cost_estimated = t.cost_estimated / 2,
-	       submit_started_at = coalesce(t.submit_started_at, clock_timestamp())
-	 WHERE t.id = ANY (v_ids);
-	c.submit_started_at := coalesce(c.submit_started_at, clock_timestamp());
-	PERFORM payonce.board_rows(p_host, b, v_ids, c);
-	IF c.status = 'CANCELED' THEN
-		PERFORM payonce.end_rows_alike(p_host, v_ids, jsonb_build_object('status',
-		    'OUTCOME_UNKNOWN', 'reason', 'batch_parked', 'detail', format('its '
-		    'vendor batch, task %s, may have been sent before a failover', c.id)));
-	END IF;
-	UPDATE payonce.vendor_batch v
-	   SET followed = NULL, is_open = c.status <> 'CANCELED' WHERE v.carrier = c.id;
 END $$;

@@ -6,9 +6,45 @@
 -- The carrier ends by listing the rows that had no clear line, and parks with them.  If any
 -- other row is still open, a failover has lost its line, and the results are read again.
 
--- p_lines has for each row its "task", a "status", and what is known of "reason",
--- "detail", "result", "cost", "estimate", "missing_fee" and "currency".  A row that stays
--- SUBMITTED has files in its result, which an ordinary poll worker saves.
+-- Returns the row t of a vendor batch with the outcome that its line l gives.
+CREATE OR REPLACE FUNCTION payonce.with_line(t payonce.generation_task, l jsonb, p_host text)
+RETURNS payonce.generation_task LANGUAGE plpgsql AS $$
+BEGIN
+	t.status := (l->>'status')::payonce.task_status;
+	t.reason := l->>'reason';
+	t.detail := l->>'detail';
+	t.lease_owner := NULL;
+	t.lease_expires_at := NULL;
+	t.progress := CASE t.status WHEN 'SUCCEEDED' THEN 1 END;
+	t.result := nullif(l->'result', 'null');
+	t.result_at := CASE WHEN t.result IS NOT NULL THEN clock_timestamp() END;
+	t.cost_actual := (l->>'cost')::numeric;
+	t.currency := coalesce(l->>'currency', t.currency);
+	t.cost_partial := NULL;
+	IF l->>'missing_fee' IS NOT NULL THEN
+		t.cost_partial := (l->>'estimate')::numeric;
+		t.cost_estimated := payonce.note_missing_fee(t.id, l->>'missing_fee', t.cost_partial,
+		    l->>'currency', t.status <> 'FAILED', 0.5);
+	END IF;
+	IF t.result IS NOT NULL OR t.status IN ('SUCCEEDED', 'FAILED') THEN
+		t.remote_request_id := NULL;
+	END IF;
+	IF t.status IN ('SUCCEEDED', 'FAILED', 'CANCELED') THEN
+		-- The wait says nothing about how long a request takes.
+		t.submitted_at := NULL;
+	ELSIF t.result IS NOT NULL THEN
+		t.files_host := payonce.host_with(t.result::text, p_host);
+	END IF;
+	-- As after any refusal, a row that has cost nothing has no mark.
+	IF t.status = 'FAILED' AND t.cost_actual = 0 THEN
+		t.submit_started_at := NULL;
+	END IF;
+	RETURN t;
+END $$;
+
+-- Gives locked rows their outcomes.  p_lines has for each its "task", a "status", and what is known
+-- of "reason", "detail", "result", "cost", "estimate", "missing_fee" and "currency".  A row that
+-- stays SUBMITTED has files in its result, which an ordinary poll worker saves.
 CREATE OR REPLACE FUNCTION payonce.end_rows(p_host text, p_lines jsonb,
     p_actor text DEFAULT NULL)
 RETURNS void LANGUAGE plpgsql
@@ -16,61 +52,28 @@ RETURNS void LANGUAGE plpgsql
     SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
 DECLARE
-	v_now	timestamptz := clock_timestamp();
+	l	jsonb;
+	t	payonce.generation_task;
 	v_ids	bigint[];
 BEGIN
 	PERFORM set_config('payonce.evidence', 'carrier', true);
-	WITH l AS (
-		SELECT x.*, o.status AS was, x.result IS NOT NULL
-			AND x.status IN ('SUBMITTED', 'OUTCOME_UNKNOWN') AS has_files,
-		    x.status IN ('SUCCEEDED', 'FAILED', 'CANCELED') AS ends
-		  FROM jsonb_to_recordset(payonce.fail_lines_without_media(p_lines)) AS x(task bigint,
-			status payonce.task_status, reason text, detail text,
-			result jsonb, cost numeric, estimate numeric, missing_fee text, currency text)
-		  JOIN payonce.generation_task o ON o.id = x.task),
-	upd AS (
-		UPDATE payonce.generation_task t
-		   SET status = l.status, reason = l.reason, detail = l.detail,
-		       result = l.result, cost_actual = l.cost,
-		       cost_partial = CASE WHEN l.missing_fee IS NOT NULL THEN l.estimate END,
-		       cost_estimated = CASE WHEN l.missing_fee IS NULL THEN t.cost_estimated
-			ELSE payonce.note_missing_fee(t.id, l.missing_fee, l.estimate, l.currency,
-			    l.status <> 'FAILED', 0.5) END,
-		       result_at = CASE WHEN l.result IS NOT NULL THEN v_now END,
-		       currency = coalesce(l.currency, t.currency),
-		       -- The wait says nothing of how long a request takes.
-		       submitted_at = CASE WHEN NOT l.ends THEN t.submitted_at END,
-		       remote_request_id = CASE WHEN l.result IS NULL
-			AND l.status NOT IN ('SUCCEEDED', 'FAILED') THEN t.remote_request_id END,
-		       files_host = CASE WHEN l.has_files
-			THEN payonce.host_with(l.result::text, p_host) ELSE t.files_host END,
-		       -- As after any refusal, a row that cost nothing has no mark.
-		       submit_started_at = CASE WHEN (l.status = 'FAILED'
-			AND l.cost = 0) IS NOT TRUE THEN t.submit_started_at END,
-		       lease_owner = NULL, lease_expires_at = NULL,
-		       decided_by = p_actor, updated_at = v_now,
-		       progress = CASE l.status WHEN 'SUCCEEDED' THEN 1 END,
-		       parked_at = CASE l.status WHEN 'OUTCOME_UNKNOWN' THEN v_now END,
-		       finished_at = CASE WHEN l.ends THEN v_now END
-		  FROM l WHERE t.id = l.task
-		RETURNING t.id, t.attempt, l.was, t.status, t.reason, t.detail, l.ends,
-		    t.submit_started_at, t.kind, t.provider, t.model, t.customer,
-		    t.currency, t.cost_actual),
-	ev AS (
-		INSERT INTO payonce.task_event (task_id, attempt, from_status,
-		    to_status, reason, detail, host)
-		SELECT u.id, u.attempt, u.was, u.status, coalesce(u.reason,
-		    CASE WHEN u.ends THEN 'done' ELSE 'result_saved' END), u.detail,
-		    p_host FROM upd u),
-	saved AS (
-		INSERT INTO payonce.spend_day (day, kind, provider, model, customer,
-		    currency, attempts, billed, unpriced, discount)
-		SELECT (u.submit_started_at AT TIME ZONE 'UTC')::date, u.kind, u.provider,
-		    u.model, u.customer, u.currency, 0, 0, 0, sum(u.cost_actual)
-		  FROM upd u WHERE u.cost_actual > 0 AND u.status <> 'OUTCOME_UNKNOWN'
-		 GROUP BY 1, 2, 3, 4, 5, 6)
-	SELECT array_agg(u.id) INTO v_ids FROM upd u WHERE u.ends;
+	FOR l IN SELECT jsonb_array_elements(payonce.fail_lines_without_media(p_lines)) LOOP
+		t := payonce.with_line(payonce.task_without_input((l->>'task')::bigint), l, p_host);
+		t.decided_by := p_actor;
+		PERFORM payonce.move_task(t, CASE t.status WHEN 'SUBMITTED' THEN 'result_saved' END,
+		    t.detail, p_host);
+		v_ids := v_ids || t.id;
+	END LOOP;
 	PERFORM set_config('payonce.evidence', '', true);
+	INSERT INTO payonce.spend_day (day, kind, provider, model, customer,
+	    currency, attempts, billed, unpriced, discount)
+	SELECT (g.submit_started_at AT TIME ZONE 'UTC')::date, g.kind, g.provider,
+	    g.model, g.customer, g.currency, 0, 0, 0, sum(g.cost_actual)
+	  FROM payonce.generation_task g
+	 WHERE g.id = ANY (v_ids) AND (g.cost_actual > 0 AND g.status <> 'OUTCOME_UNKNOWN') IS TRUE
+	 GROUP BY 1, 2, 3, 4, 5, 6;
+	v_ids := ARRAY(SELECT s.id FROM payonce.statuses_of(v_ids) s
+	    WHERE s.status IN ('SUCCEEDED', 'FAILED', 'CANCELED'));
 	IF EXISTS (SELECT FROM payonce.task_dep d WHERE d.parent = ANY (v_ids)) THEN
 		PERFORM payonce.settle(p_host, v_ids, NULL, true);
 	END IF;
@@ -84,14 +87,14 @@ BEGIN
 	    || jsonb_build_object('task', a.id)), p_actor) FROM unnest(p_ids) a(id);
 END $$;
 
--- True if, in commits that were lost, a waived host may have sent the rows of b again.
+-- Whether, in commits that were lost, a waived host may have sent the rows of b again.
 CREATE OR REPLACE FUNCTION payonce.may_be_resent(b payonce.vendor_batch)
 RETURNS boolean LANGUAGE plpgsql STABLE
     SET enable_seqscan = off
 AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM payonce.generation_task c
-	    JOIN payonce.incarnation i ON i.noted_at > payonce.sent_at(c)
+	    JOIN payonce.incarnation i ON i.noted_at > payonce.sent_after(c)
 	    JOIN payonce.host h ON h.waived_at > i.noted_at WHERE c.id = b.carrier);
 END $$;
 
@@ -101,15 +104,22 @@ CREATE OR REPLACE FUNCTION payonce.keep_other_lines(p_host text, p_lines jsonb)
 RETURNS void LANGUAGE plpgsql
     SET enable_seqscan = off
 AS $$
+DECLARE
+	v	record;
+	t	payonce.generation_task;
 BEGIN
-	INSERT INTO payonce.past_attempt (task_id, attempt, status, reason, provider, model,
-	    own_id, submit_started_at, cost_actual, currency, result, action, superseded_by)
-	SELECT t.id, t.attempt, t.status, 'batch_other_line', t.provider, t.model, t.own_id,
-	    t.submit_started_at, (o->>'cost')::numeric, coalesce(l->>'currency', t.currency),
-	    jsonb_build_object('output', o->'line'), 'receipt', p_host
-	  FROM jsonb_array_elements(p_lines) l, jsonb_array_elements(l->'others') o,
-	       payonce.generation_task t
-	 WHERE t.id = (l->>'task')::bigint;
+	FOR v IN SELECT l, o FROM jsonb_array_elements(p_lines) l, jsonb_array_elements(l->'others') o LOOP
+		t := payonce.task_without_input((v.l->>'task')::bigint);
+		t.reason := 'batch_other_line';
+		t.remote_request_id := NULL;
+		t.cost_estimated := NULL;
+		t.cost_actual := (v.o->>'cost')::numeric;
+		t.currency := coalesce(v.l->>'currency', t.currency);
+		t.result := jsonb_build_object('output', v.o->'line');
+		-- Without an id it is no line of the vendor batch that could still be read.
+		t.own_id := NULL;
+		PERFORM payonce.keep_attempt(t, 'receipt', p_host);
+	END LOOP;
 END $$;
 
 -- A row with a free, transient error is sent again up to three times.  Returns its
@@ -167,6 +177,7 @@ BEGIN
 	   FROM payonce.generation_task c, (SELECT array_agg(u.id)
 		FROM payonce.rows_of(b) u WHERE NOT u.is_marked) r(ids)
 	  WHERE c.id = b.carrier AND r.ids IS NOT NULL;
+	PERFORM payonce.bill_past_rows(b, p_part);
 	PERFORM payonce.keep_other_lines(p_host, v_repeated) WHERE v_repeated IS NOT NULL;
 	PERFORM payonce.end_rows(p_host, v_ended);
 	UPDATE payonce.generation_task t SET detail = m->>'detail'
