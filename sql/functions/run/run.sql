@@ -298,6 +298,40 @@ BEGIN
 	RETURN NULL;
 END $$;
 
+-- Whether the vendor has refused this task's request at no cost, and not for its key or account.
+-- A caller's refusals of the account have the same reason as rate limits, so the status and the
+-- vendor's code tell them apart (conf/refusals.c).
+CREATE OR REPLACE FUNCTION payonce.run_is_refusal(t payonce.generation_task) RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+	v_status text := t.result->>'http_status';
+BEGIN
+	RETURN CASE
+	    WHEN t.status <> 'FAILED' OR payonce.call_outcome('run', t) <> 'void' THEN false
+	    WHEN v_status IS NULL OR num_nonnulls(t.decided_by, t.purged_at) > 0 THEN false
+	    WHEN t.reason IS DISTINCT FROM 'refused_for_now' THEN payonce.failed_cause(t) <> 'refused_key'
+	    WHEN v_status IN ('400', '401', '402', '403') THEN false
+	    ELSE concat(t.result->'error', t.result->'output')
+		!~* 'insufficient_quota|billing_|credit|balance|spend(ing)?.(limit|cap)|usage.limit' END;
+END $$;
+
+-- The task with the last such refusal of the n-th request, unless that request has ever
+-- been accepted.  A refused task loses its key, so the attempts' records are searched.
+CREATE OR REPLACE FUNCTION payonce.run_recorded_refusal(p_job bigint, p_run text, p_print text,
+    p_n int) RETURNS bigint
+LANGUAGE plpgsql
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+AS $$
+BEGIN
+	IF payonce.run_find_or_release(payonce.run_key(p_run, p_print, p_n)) IS NOT NULL THEN
+		RETURN NULL;
+	END IF;
+	RETURN (SELECT max(t.id) FILTER (WHERE payonce.run_is_refusal(t))
+	      FROM payonce.run_call c JOIN payonce.generation_task t ON t.id = c.task_id
+	     WHERE (c.job_id, c.print, c.n) = (p_job, p_print, p_n)
+	    HAVING bool_and(payonce.call_outcome('run', t) = 'void'));
+END $$;
+
 -- Under --replay-only, refuses a request unless this key has a final response.
 CREATE OR REPLACE FUNCTION payonce.run_need_response(a payonce.run_attempt, p_key text)
 RETURNS void LANGUAGE plpgsql
@@ -361,6 +395,7 @@ DECLARE
 	v_unsigned text[] := '{}'::text[];
 	v_worded text := split_part(p_unsigned, ';', 2);
 	v_matcher payonce.run_attempt;
+	v_refused bigint;	-- the task whose refusal is replayed
 	r	payonce.run_call;
 BEGIN
 	PERFORM payonce.await_restore(true);
@@ -437,7 +472,8 @@ BEGIN
 		END LOOP;
 	END IF;
 	IF a.replay = 'only' THEN
-		PERFORM payonce.run_need_response(a, key);
+		v_refused := payonce.run_recorded_refusal(v_job, v_run, v_print, v_n);
+		PERFORM payonce.run_need_response(a, key) WHERE v_refused IS NULL;
 	ELSIF p_path IS NOT NULL THEN
 		-- A token is never replayed.  Its task has a placeholder
 		-- (provider/auth_token.h).
@@ -457,13 +493,19 @@ BEGIN
 	SELECT c.id, c.task_id, payonce.is_unlisted(t.provider) INTO call_id, task_id, is_unlisted
 	  FROM payonce.generation_task t JOIN payonce.call c ON c.task_id = t.id
 	 WHERE t.dedupe_key = run_admit.key;
+	IF v_refused IS NOT NULL THEN
+		SELECT c.id, c.task_id, payonce.is_unlisted(t.provider) INTO call_id, task_id, is_unlisted
+		  FROM payonce.generation_task t JOIN payonce.call c ON c.task_id = t.id
+		 WHERE t.id = v_refused;
+	END IF;
 	is_old := FOUND;
 	IF is_old THEN
 		is_local := payonce.call_host(p_host, p_kind) <> '';
 		is_polled := EXISTS (SELECT FROM payonce.run_call c
 		    WHERE (c.job_id, c.print, c.n) = (v_job, v_print, v_n) AND NOT c.awaits_result
 		      AND (c.task_id <> run_admit.task_id) IS NOT TRUE);
-		IF NOT payonce.call_take(p_gateway, 'run', key, call_id) THEN
+		IF (CASE WHEN v_refused IS NULL
+		    THEN NOT payonce.call_take(p_gateway, 'run', key, call_id) END) THEN
 			RAISE lock_not_available;
 		END IF;
 	ELSE
