@@ -220,6 +220,8 @@ libcli_a_SOURCES = \
 	frontend/lib/advice/again.c \
 	frontend/lib/advice/again.h \
 	frontend/lib/advice/former_store.h \
+	frontend/lib/advice/hidden_keys.c \
+	frontend/lib/advice/hidden_keys.h \
 	frontend/lib/advice/limits.c \
 	frontend/lib/advice/limits.h \
 	frontend/lib/advice/line.c \
@@ -281,6 +283,8 @@ libcli_a_SOURCES = \
 	frontend/run/remembered.c \
 	frontend/run/repeat_failure.c \
 	frontend/run/report.c \
+	frontend/run/room.c \
+	frontend/run/room.h \
 	frontend/run/run.c \
 	frontend/run/run.h \
 	frontend/run/run_instance.c \

@@ -12,6 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/scope.h"
+#include "frontend/lib/advice/hidden_keys.h"
 #include "frontend/lib/command/wait.h"
 #include "frontend/run/keys.h"
 #include "frontend/run/run.h"
@@ -24,13 +26,15 @@ static const int	passed[] = { SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1,
 static void
 become(const struct cli *cli, char **argv, const sigset_t *mask, pid_t parent)
 {
+	/* A user may write NAME=KEY before the program, as in a shell. */
+	SCOPED_TEXT char *name = hidden_keys_quote(argv[0]);
 	int error;
 
 	/* SIGKILL can be passed on only by the kernel. */
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent) {
 		cli_fail(cli, NULL, "%s is not started: the run has exited",
-		    argv[0]);
+		    name);
 		_exit(CANNOT_EXECUTE);
 	}
 	/* A signal that is already pending must not reach our handler. */
@@ -41,7 +45,7 @@ become(const struct cli *cli, char **argv, const sigset_t *mask, pid_t parent)
 	connect_restore_environment();
 	(void)execvp(argv[0], argv);
 	error = errno;
-	cli_fail(cli, NULL, "%s: %s", argv[0], strerror(error));
+	cli_fail(cli, NULL, "%s: %s", name, strerror(error));
 	_exit(error == ENOENT ? NOT_FOUND : CANNOT_EXECUTE);
 }
 

@@ -19,6 +19,7 @@
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/instance/command/request.h"
+#include "frontend/lib/advice/hidden_keys.h"
 #include "frontend/run/keyring.h"
 #include "frontend/run/keys.h"
 #include "frontend/run/preload.h"
@@ -171,6 +172,7 @@ decide(struct attempt *a, const struct question *q)
 	struct ring_key *k = keyring_find(q->vendor);
 	char holder[HOLDER_SIZE] = "";
 
+	hidden_keys_add(q->key, NULL);
 	if (k->state != RING_NONE)
 		return is_published || (is_published = preload_publish(a));
 	if (q->key == NULL || strstr(q->key, a->key) != NULL)

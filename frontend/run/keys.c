@@ -21,10 +21,20 @@
 #include "conf/runs.h"
 #include "frontend/instance/site/site.h"
 #include "frontend/lib/advice/again.h"
+#include "frontend/lib/advice/hidden_keys.h"
 #include "frontend/run/keyring.h"
 #include "frontend/run/run_instance.h"
 
 enum { RELOAD_MS = 30000, TICK_MS = 5 };
+
+void
+keys_hide_exported(void)
+{
+	hidden_keys_add(getenv("PAYONCE_KEY"), "PAYONCE_KEY");
+	for (const struct sdk *s = sdks_list(); s->vendor != NULL; s++)
+		for (const char *const *name = s->keys; *name != NULL; name++)
+			hidden_keys_add(getenv(*name), *name);
+}
 
 /* Until its reload, the gateway may have another run's key and server. */
 bool

@@ -25,4 +25,7 @@ int	keys_check_exported(const struct attempt *);
 /* Repeats those refusals with their advice; false if there was none. */
 bool	keys_print_closing(const struct attempt *);
 
+/* Keeps the keys that the environment now has out of all messages. */
+void	keys_hide_exported(void);
+
 #endif

@@ -113,8 +113,17 @@ notes_print_differences(const struct attempt *a)
 	}
 }
 
+/* Whether the program shows that it keeps results of its own. */
+static bool
+skips_work(const struct attempt *a, bool has_failed)
+{
+	return is_true(report_member(a, "repeated/was_fresh")) ||
+	    is_true(report_member(a, "repeated/skips_first")) ||
+	    (!has_failed && is_true(report_member(a, "repeated/asks_fewer")));
+}
+
 void
-notes_print_repeated(const struct attempt *a)
+notes_print_repeated(const struct attempt *a, bool has_failed)
 {
 	const long long	 samples = report_count(a, "repeated/samples");
 	const long long	 calls = report_count(a, "repeated/calls");
@@ -122,6 +131,14 @@ notes_print_repeated(const struct attempt *a)
 
 	if (samples == 0 || a->choices.only_replays || a->choices.is_fresh)
 		return;
+	if (!skips_work(a, has_failed)) {
+		if (is_true(report_member(a, "repeated/is_unclear")))
+			(void)fprintf(stderr, "payonce: the first %lld samples "
+			    "were replayed. If the program skips finished "
+			    "work, see \"Ask one prompt several times\" in "
+			    "RUNS.md.\n", samples);
+		return;
+	}
 	if (*text_of(report_member(a, "repeated/cost"), "", cost) != '\0')
 		words_money(cost, "USD", money, sizeof(money));
 	(void)fprintf(stderr, "payonce: %lld samples of a repeated prompt "

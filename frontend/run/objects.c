@@ -54,8 +54,7 @@ print_absent(const struct attempt *a, const char *name)
 	} else {
 		(void)fprintf(stderr, "payonce: the provider did not serve %s. "
 		    "It is not ready, its path is wrong, or it was deleted or "
-		    "has expired.\n  To ask again, which buys nothing twice:\n",
-		    name);
+		    "has expired.\n  To ask again; " SAME_IS_FREE ":\n", name);
 		again_print(stderr, &(struct again){ .option = NULL });
 		(void)fputs("  If it is gone, let", stderr);
 	}

@@ -15,6 +15,7 @@
 #include "conf/conf.h"
 #include "frontend/instance/command/request.h"
 #include "frontend/lib/vendors/models.h"
+#include "frontend/lib/advice/hidden_keys.h"
 #include "frontend/run/keyring.h"
 #include "frontend/run/keys.h"
 #include "frontend/run/preload.h"
@@ -335,8 +336,11 @@ protected_host_adopt(struct attempt *a, char *question)
 	buf_puts(&key, PROTECTED_NO_KEY);
 	while ((name = strsep(&question, "\t")) != NULL &&
 	    (value = strsep(&question, "\t")) != NULL) {
+		const char *blank = strrchr(value, ' ');
+
 		if (has_placeholder(a, value))
 			return false;
+		hidden_keys_add(blank != NULL ? blank + 1 : value, NULL);
 		if (sha256_text(value, strlen(value), word) != 0 ||
 		    keyring_digest(word, digest) != 0)
 			return false;

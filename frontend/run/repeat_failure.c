@@ -90,7 +90,7 @@ repeat_failure_print(const struct attempt *a)
 	if (has_verdict(a, "unfinished")) {
 		(void)fprintf(stderr, "  The job of task %lld had not "
 		    "finished. It may still finish and be billed, so repeat "
-		    "the command later, which buys nothing twice:\n", task);
+		    "the command later; " SAME_IS_FREE ":\n", task);
 		again_print(stderr, &(struct again){ .option = NULL });
 	} else if (is_true(report_member(a, "stuck/has_other_key"))) {
 		(void)fprintf(stderr, "  Task %lld was sent with another key "
@@ -101,7 +101,7 @@ repeat_failure_print(const struct attempt *a)
 		    "command, which costs nothing");
 	} else if (has_verdict(a, "absent")) {
 		print_repeat("The result is not ready, the path is wrong, or "
-		    "it has expired. To ask again, which buys nothing twice");
+		    "it has expired. To ask again; " SAME_IS_FREE);
 		mention_redo(a, "it has expired");
 	} else if (report_count(a, "stuck/tasks/0") > 0 &&
 	    !is_true(report_member(a, "missing/is_for_call")))
@@ -109,8 +109,8 @@ repeat_failure_print(const struct attempt *a)
 	else if (objects_print(a, true))
 		return;
 	else if (status == 0 || status == 408 || status == 429 || status >= 500)
-		print_repeat("That may pass. Repeat the command later, which "
-		    "buys nothing twice");
+		print_repeat("That may pass. Repeat the command later; "
+		    SAME_IS_FREE);
 	else
 		print_repeat(OWN_ERROR);
 }

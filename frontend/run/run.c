@@ -26,6 +26,7 @@
 #include "frontend/instance/command/exit_wait.h"
 #include "frontend/instance/site/requirements.h"
 #include "frontend/instance/start.h"
+#include "frontend/lib/advice/hidden_keys.h"
 #include "frontend/lib/command/wait.h"
 #include "frontend/lib/vendors/sdks.h"
 #include "frontend/run/keyring.h"
@@ -307,6 +308,8 @@ run_attempt(struct attempt *a, char **argv)
 	a->owns_sandbox = is_true(report_member(a, "sandbox/is_owner"));
 	context_warn(a);
 	learn_sdks(a);
+	/* The settings may have named further variables. */
+	keys_hide_exported();
 	if (a->own != NULL && (rc = keys_check_exported(a)) != 0)
 		return rc;
 	if ((rc = run_options_apply(a)) != 0)
@@ -409,8 +412,9 @@ cmd_run(struct cli *cli, int argc, char **argv)
 	int rc;
 
 	opts_line.has_command = true;
-	if (!opts_scan(argc, argv, opts, nopts))
+	if (!opts_scan(argc, argv, opts, nopts) || !hidden_keys_begin())
 		return EXIT_CODE_FAILED;
+	keys_hide_exported();
 	if ((rc = suggest_run(cli)) != 0)
 		return rc;
 	if ((rc = opts_apply(cli, argv, opts, nopts, 1, 1)) < 0)
@@ -444,6 +448,7 @@ cmd_run(struct cli *cli, int argc, char **argv)
 	if (c->env_file != NULL &&
 	    (rc = start_run(cli, &instance.options, c->env_file)) != 0)
 		return rc;
+	keys_hide_exported();
 	instance.options.is_final = is_own && container_ends_with_us();
 	defer_signals(&a, instance.options.leaves_jobs &&
 	    !instance.options.is_final);

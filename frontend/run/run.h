@@ -192,7 +192,7 @@ void	 context_warn(const struct attempt *);
 bool	 notes_print_clock(const struct attempt *, bool has_ended);
 void	 notes_print_partial(const struct attempt *);
 void	 notes_print_differences(const struct attempt *);
-void	 notes_print_repeated(const struct attempt *);
+void	 notes_print_repeated(const struct attempt *, bool has_failed);
 void	 notes_print_open(const struct attempt *);
 void	 notes_print_queued(const struct attempt *);
 void	 notes_print_expiry(const struct attempt *);

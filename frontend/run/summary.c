@@ -12,10 +12,10 @@
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/lib/advice/again.h"
-#include "frontend/lib/advice/limits.h"
 #include "frontend/run/preload.h"
 #include "frontend/run/prices.h"
 #include "frontend/run/protect_advice.h"
+#include "frontend/run/room.h"
 #include "frontend/run/run_instance.h"
 #include "provider/json.h"
 #include "provider/parts.h"
@@ -160,45 +160,13 @@ advise_stops(const struct attempt *a, bool may_repeat)
 		    "operator's rights.\n", stderr);
 }
 
-static void
-advise_limit(const struct attempt *a)
-{
-	struct limit_use use;
-	char		 text[TEXT_MAX] = "none";
-
-	if (limits_read(report_member(a, "limits/run"), &use)) {
-		limits_explain(a->cli, &use, stderr);
-		(void)strlcpy(text, use.enough, sizeof(text));
-	}
-	(void)fputs("  To continue under a higher limit:\n", stderr);
-	summary_print_again(a->choices.limit_option, text);
-}
-
-static void
-advise_instance_limit(const struct attempt *a)
-{
-	struct limit_use use;
-	SCOPED_TEXT char *command = summary_verb_command(a);
-
-	if (limits_read(report_member(a, "limits/instance"), &use)) {
-		limits_explain(a->cli, &use, stderr);
-		limits_advise_instance(&use, stderr, command);
-	}
-}
-
 /* Returns whether the run needs another option in order to continue. */
 static bool
 advise_refused(const struct attempt *a)
 {
-	const bool	 has_limit = jtext_type(report_member(a, "limit")) ==
-			    JTEXT_STRING;
 	const struct jtext unpriced = cause_of(a, "unpriced_path");
 
 	prices_advise(a);
-	if (has_limit && cause_of(a, "run_limit").at != NULL)
-		advise_limit(a);
-	if (cause_of(a, "budget_exceeded").at != NULL)
-		advise_instance_limit(a);
 	if (cause_of(a, "misplaced_key").at != NULL)
 		variables_print_misplaced(a, cause_of(a, "misplaced_key"));
 	if (a->choices.only_replays) {
@@ -265,6 +233,7 @@ print_sums(const struct attempt *a, bool may_lack_calls)
 	    { "at_risk", "at risk" } };
 	static const char *const counts[][2] = {
 	    { "without_result", "got no result" },
+	    { "replayed_refusals", "got a recorded refusal" },
 	    { "parked", "with an unknown outcome" },
 	    { "rebought", "bought again" }, { "unpriced", "without a price" } };
 
@@ -322,7 +291,7 @@ summary_print(const struct attempt *a, int status)
 	const struct jtext passed = cause_of(a, "passed");
 	char path[TEXT_MAX];
 	struct refusal_needs needs = { false, false };
-	bool needs_option = false, may_lack_calls;
+	bool needs_option, may_lack_calls;
 
 	if (a->cli->is_json) {
 		(void)fprintf(stderr, "%s\n", buf_text(&a->report));
@@ -338,13 +307,14 @@ summary_print(const struct attempt *a, int status)
 		    text_of(jtext_child(passed, "path"), "", path),
 		    text_if(count_of(jtext_child(passed, "paths")) > 1,
 		    " and others"));
-	notes_print_repeated(a);
+	notes_print_repeated(a, has_failed);
 	notes_print_differences(a);
 	print_errors(a);
+	refusals_print(a);
+	needs_option = room_print(a, has_failed);
 	if (report_count(a, "refused") > 0) {
-		refusals_print(a);
 		needs = refusals_advise(a);
-		needs_option = advise_refused(a) || needs.change;
+		needs_option |= advise_refused(a) || needs.change;
 	}
 	if (is_stuck(a))
 		repeat_failure_print(a);
@@ -352,6 +322,7 @@ summary_print(const struct attempt *a, int status)
 	needs_option |= notes_print_clock(a, true);
 	advise_stops(a, !needs_option && (needs.rerun ||
 	    (has_failed && report_count(a, "arrived") > 0)));
+	room_finish();
 	notes_print_lookups(a);
 	notes_print_open(a);
 	notes_print_partial(a);

@@ -20,6 +20,7 @@
 #include "common/mono.h"
 #include "frontend/run/keyring.h"
 #include "frontend/run/preload.h"
+#include "frontend/run/room.h"
 #include "provider/json.h"
 
 enum { TICK_MS = 100, REPORT_MS = 1000, GRACE_MS = 5000, SILENT_MS = 10000 };
@@ -35,6 +36,21 @@ trial_end(const struct attempt *a)
 		return ". This vendor states no bill; if you know the most "
 		    "that a call costs, --estimate USD lets more run at once.";
 	return " until the model has a bill.";
+}
+
+static void
+say_reserved(const struct attempt *a)
+{
+	const struct jtext demand = report_member(a, "crowd/demand");
+
+	(void)fputs("each reserves the most that it can cost under the limit",
+	    stderr);
+	if (!jtext_is_empty(demand)) {
+		(void)fputs(". One reserves ", stderr);
+		room_print_demand(demand);
+	}
+	(void)fputs(". A lower max_tokens or a higher limit lets more run at "
+	    "once.\n", stderr);
 }
 
 static bool
@@ -61,9 +77,7 @@ say_waiting(struct attempt *a)
 		(void)fprintf(stderr, "their cost is only a guess, so under "
 		    "the limit one runs at a time%s\n", trial_end(a));
 	else if (jtext_is(report_member(a, "waiting/for"), "reservation"))
-		(void)fputs("each reserves the most that it can cost under the "
-		    "limit. A lower max_tokens or a higher limit lets more run "
-		    "at once.\n", stderr);
+		say_reserved(a);
 	else
 		(void)fprintf(stderr, "that is the concurrency of %s. %s\n",
 		    kind, a->own != NULL ? "--concurrency N raises it." :

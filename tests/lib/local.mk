@@ -130,6 +130,7 @@ EXTRA_DIST += \
 	tests/lib/mocks/ticket_vendors.py \
 	tests/lib/mocks/timed_vendor.py \
 	tests/lib/mocks/tls_vendor.py \
+	tests/lib/mocks/token_vendor.py \
 	tests/lib/mocks/two_project_vendors.py \
 	tests/lib/mocks/vector_store_vendor.py \
 	tests/lib/pg-ctl \

@@ -187,7 +187,7 @@ class Stuck(Case):
     def test_a_slow_job_that_is_polled_by_post(self) -> None:
         program = JOB.replace("/result'", "/result', [1]")
         other.posts = [(200, {"id": "job_1234"}), (404, {}), (404, {})]
-        self.assert_offers(program, "buys nothing twice", [False])
+        self.assert_offers(program, "identical requests are not bought again", [False])
         self.assert_offers(program, "not ready.*Only if it has expired", [False])
 
     def test_other_responses_about_a_job(self) -> None:

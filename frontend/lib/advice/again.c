@@ -9,9 +9,30 @@
 #include "common/mem.h"
 #include "common/scope.h"
 #include "frontend/lib/advice/again.h"
+#include "frontend/lib/advice/hidden_keys.h"
 #include "frontend/lib/opts/opts.h"
 
 static const char	*folder, *directory;
+static struct {
+	const char *option, *only_beside;
+	char *value;
+	bool is_printed;
+} amendment;
+
+void
+again_amend(const char *option, const char *value, const char *only_beside)
+{
+	mem_free(amendment.value);
+	amendment.option = option;
+	amendment.value = mem_strdup(value);
+	amendment.only_beside = only_beside;
+}
+
+bool
+again_has_amended(void)
+{
+	return amendment.is_printed;
+}
 
 void
 again_shorten(const char *out)
@@ -41,7 +62,7 @@ again_set_directory(const char *dir)
 void
 again_print_word(FILE *out, const char *word)
 {
-	SCOPED_TEXT char *quoted = words_quote(word);
+	SCOPED_TEXT char *quoted = hidden_keys_quote(word);
 
 	(void)fprintf(out, " %s", text_or(quoted, "<out of memory>"));
 }
@@ -66,6 +87,16 @@ mentions(const char *words, const char *name)
 }
 
 static bool
+is_amended(const struct again *change)
+{
+	if (amendment.option == NULL ||
+	    mentions(change->option, amendment.option + strlen("--")))
+		return false;
+	return amendment.only_beside == NULL ||
+	    mentions(change->option, amendment.only_beside);
+}
+
+static bool
 is_kept(const struct arg *a, const struct again *change)
 {
 	if (a->role != ARG_OPTION || a->opt.name == NULL)
@@ -73,6 +104,8 @@ is_kept(const struct arg *a, const struct again *change)
 	if ((a->opt.flags & OPT_ONCE && !change->is_whole) ||
 	    (a->opt.flags & OPT_UNSTORED && change->is_for_storing) ||
 	    mentions(change->dropped, a->opt.name))
+		return false;
+	if (is_amended(change) && mentions(amendment.option, a->opt.name))
 		return false;
 	return a->opt.flags & OPT_REPEATS || (a == opts_find(a->opt.name) &&
 	    !mentions(change->option, a->opt.name));
@@ -82,6 +115,11 @@ is_kept(const struct arg *a, const struct again *change)
 static void
 print_change(FILE *out, const struct again *change)
 {
+	if (is_amended(change)) {
+		(void)fprintf(out, " %s", amendment.option);
+		again_print_word(out, amendment.value);
+		amendment.is_printed = true;
+	}
 	if (change->option != NULL && change->option[0] != '\0')
 		(void)fprintf(out, " %s", change->option);
 	if (change->value != NULL)

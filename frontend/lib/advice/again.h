@@ -33,6 +33,14 @@ bool	again_is_stored(void);
 bool	again_can_ask(void);
 /* The working directory, if it is no longer the user's. */
 void	again_set_directory(const char *);
+/*
+ * Gives an option to all later commands that do not set it themselves.  With
+ * only_beside, an option's name, only to the commands that add that one.
+ */
+void	again_amend(const char *option, const char *value,
+	    const char *only_beside);
+/* Whether a command has been printed with it. */
+bool	again_has_amended(void);
 /* Prints one indented line. */
 void	again_print(FILE *, const struct again *);
 /* Prints a blank and the word, quoted for a shell. */

@@ -69,8 +69,7 @@ limits_explain(const struct cli *cli, const struct limit_use *u, FILE *out)
 	    text_if(!is_own, u->name), limit, buf_text(&used));
 	if (u->at_risk[0] != '\0')
 		(void)buf_puts(&text, " A lost response counts with the most "
-		    "that it can have cost, which is much more without a limit "
-		    "on output tokens.");
+		    "that it can have cost, which may be far more than usual.");
 	if (u->until[0] != '\0')
 		(void)buf_printf(&text, " The next %s begins at %s.", u->per,
 		    u->until);

@@ -179,7 +179,12 @@ distinct(unsigned int steps)
 static void
 introduce(const struct stops *s, enum step n)
 {
-	(void)fprintf(s->out, "  %s", next_steps[n].text);
+	const char *text = next_steps[n].text;
+
+	/* A program that keeps a state of its own may send other requests. */
+	if (n == STEP_REPEAT && !s->is_batch)
+		text = "To continue; " SAME_IS_FREE;
+	(void)fprintf(s->out, "  %s", text);
 	if (s->effects[n] != NULL) {
 		SCOPED_TEXT char *effect = term_clean(s->effects[n]);
 

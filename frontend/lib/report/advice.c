@@ -311,8 +311,8 @@ print_private_step(const struct advice *a, enum step n)
 				    STEP(CANDIDATES);
 
 	if (n == STEP_REPEAT)
-		print_repeat(a, "To ask the provider again, which buys "
-		    "nothing twice", "");
+		print_repeat(a, "To ask the provider again, which buys no "
+		    "identical request twice", "");
 	else if (((PURCHASES | STEP(TAKE_MATCH)) & 1u << n) != 0)
 		print_repeat(a, next_steps[n].text, " --retry-parked");
 	else if ((asking & 1u << n) == 0)

@@ -10,6 +10,9 @@
 #include "frontend/lib/report/report.h"
 
 /* They are offered in this order, so those that cost nothing come first. */
+/* What repeating a run promises. */
+#define SAME_IS_FREE	"identical requests are not bought again"
+
 enum step {
 	STEP_REPEAT,
 	STEP_POLL,

@@ -88,9 +88,20 @@ BEGIN
 	PERFORM set_config('synchronous_commit', NULL, true);
 END $$;
 
--- If calls of an attempt were refused: limit_report() for the run's own limit, and for
--- that limit of the private instance which has refused them.  The advised room is the
--- limit again, at least a dollar, and twice the price or reservation of the last refused call.
+-- The last tasks that a limit has refused for their amounts since an attempt began, newest first.
+CREATE OR REPLACE FUNCTION payonce.run_blocked(p_job bigint, p_attempt text) RETURNS bigint[]
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN ARRAY(SELECT t.id FROM payonce.generation_task t, payonce.run_attempt a
+	    WHERE t.job_id = p_job AND (a.attempt, a.job_id) = (p_attempt, p_job)
+	      AND t.reason IN ('blocked_by_run_limit', 'blocked_by_budget', 'budget')
+	      AND t.wait_amount IS NOT NULL AND (t.finished_at < a.began_at) IS NOT TRUE
+	    ORDER BY t.id DESC LIMIT 100);
+END $$;
+
+-- If calls of an attempt were refused: the run_demand() of the last, and limit_report() for the
+-- run's own limit and for that of the private instance which has refused them.  The advised room
+-- is the limit again, at least a dollar, and twice the last refused call's price or reservation.
 CREATE OR REPLACE FUNCTION payonce.run_limit_reports(p_job bigint, p_attempt text)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -103,7 +114,9 @@ BEGIN
 	SELECT * INTO t FROM payonce.generation_task g WHERE g.job_id = p_job
 	   AND g.reason IN ('blocked_by_run_limit', 'blocked_by_budget', 'budget')
 	 ORDER BY g.id DESC LIMIT 1;
-	RETURN (SELECT jsonb_object_agg(CASE WHEN b.job_id IS NULL THEN 'instance' ELSE 'run' END,
+	RETURN jsonb_build_object('demand', (SELECT payonce.run_demand(g) FROM payonce.generation_task g
+		WHERE g.id = (payonce.run_blocked(p_job, p_attempt))[1]))
+	    || (SELECT jsonb_object_agg(CASE WHEN b.job_id IS NULL THEN 'instance' ELSE 'run' END,
 		payonce.limit_report(b.name, greatest(b.hard, 1, 2 * q.cost, 2 * t.wait_amount, q.cost
 		    + payonce.output_tokens(t.input) * (s.basis->'rate_out')::numeric)))
 	      FROM payonce.budget b, payonce.quote_basis(t.kind, t.model, p_job) s(basis),

@@ -226,8 +226,33 @@ BEGIN
 	END IF;
 END $$;
 
+-- How an attempt compares with the start before it, which shows if its program skips finished work:
+--   was_fresh    that start had --no-replay
+--   skips_first  it has not asked for the first response of that start
+--   asks_fewer   it has asked for a request less often than that start has got it
+--   is_unclear   that start was cut short, and has got only requests that this one repeats
+-- p_prints are those requests.
+CREATE OR REPLACE FUNCTION payonce.run_skipping(p_job bigint, p_attempt text, p_prints text[])
+RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+	e	payonce.run_attempt := (SELECT payonce.run_previous_start(a) FROM payonce.run_attempt a
+		    WHERE (a.attempt, a.job_id) = (p_attempt, p_job));
+BEGIN
+	RETURN (SELECT jsonb_build_object('was_fresh', e.replay = 'unreceived',
+		'skips_first', (array_agg(o.asked = 0 ORDER BY o.first_at))[1],
+		'asks_fewer', bool_or(o.asked BETWEEN 1 AND o.got - 1),
+		'is_unclear', NOT e.ended_whole AND bool_and(o.is_repeated))
+	      FROM (SELECT count(*) AS got, min(c.received_at) AS first_at,
+			c.print = ANY (p_prints) AS is_repeated, (SELECT count(*) FROM payonce.run_call n
+			    WHERE (n.job_id, n.print, n.attempt) = (p_job, c.print, p_attempt)) AS asked
+		      FROM payonce.run_call c
+		     WHERE (c.job_id, c.attempt) = (p_job, e.attempt) AND c.is_received
+		     GROUP BY c.print) o);
+END $$;
+
 -- If an attempt has replayed samples of a repeated request that another one had taken:
--- {samples, calls, cost}, where the last two are what --no-replay would have bought.
+-- {samples, calls, cost}, where the last two are what --no-replay would have bought, with the
+-- members of run_skipping().
 CREATE OR REPLACE FUNCTION payonce.run_repeated(p_job bigint, p_run text, p_attempt text)
 RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
@@ -241,6 +266,7 @@ BEGIN
 	RETURN (SELECT jsonb_build_object('samples', count(s.print), 'calls', count(*),
 		'cost', (sum(coalesce(t.cost_actual, t.cost_estimated))
 		    FILTER (WHERE coalesce(t.currency, 'USD') = 'USD'))::text)
+		|| payonce.run_skipping(p_job, p_attempt, v_prints)
 	      FROM payonce.run_call c
 	      JOIN payonce.generation_task t ON t.dedupe_key = payonce.run_key(p_run,
 		c.print COLLATE "default", c.n)
@@ -260,7 +286,8 @@ LANGUAGE sql IMMUTABLE AS $$
 $$;
 
 -- The number of an attempt's requests that got the provider's error or no response, and whose
--- retries did no better.  Those that payonce has refused or parked have counts of their own.
+-- retries did no better.  Those that payonce has refused or parked have counts of their own, and
+-- so have the refusals that --replay-only has served.
 CREATE OR REPLACE FUNCTION payonce.run_without_result(p_job bigint, p_run text, p_attempt text)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
@@ -274,6 +301,7 @@ BEGIN
 	  FROM payonce.run_call c JOIN payonce.generation_task t ON t.id = c.task_id
 	 WHERE (c.job_id, c.attempt) = (p_job, p_attempt)
 	   AND (t.status = 'FAILED' OR t.id = ANY (a.failed_tasks))
+	   AND (a.replay = 'only' AND payonce.run_is_refusal(t)) IS NOT TRUE
 	   AND (c.got_error OR NOT EXISTS (SELECT FROM payonce.run_call r
 		WHERE (r.job_id, r.print, r.n, r.attempt) = (p_job, c.print, c.n + 1, p_attempt)));
 	-- The caller has left before the response, as after a timeout.
@@ -284,6 +312,16 @@ BEGIN
 	   AND NOT c.is_received AND c.task_id IS NULL AND c.token IS NULL
 	   AND t.submit_started_at IS NOT NULL AND t.status <> 'OUTCOME_UNKNOWN';
 	RETURN v_failed + v_left;
+END $$;
+
+-- The number of an attempt's calls that have got a recorded refusal under --replay-only.
+CREATE OR REPLACE FUNCTION payonce.run_replayed_refusals(p_job bigint, p_attempt text)
+RETURNS bigint LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN (SELECT count(*) FROM payonce.run_attempt a JOIN payonce.run_call c USING (job_id, attempt)
+	      JOIN payonce.generation_task t ON t.id = c.task_id
+	     WHERE (a.attempt, a.job_id) = (p_attempt, p_job) AND a.replay = 'only'
+	       AND payonce.run_is_refusal(t));
 END $$;
 
 -- The counts and sums of an attempt's marked calls.  One that was requeued since the
@@ -475,6 +513,7 @@ BEGIN
 		 AND a.job_id = v_job AND a.attempt = p_attempt)) e;
 	IF o ?| '{waiting,failed,whole}' THEN
 		body := jsonb_build_object('waiting', payonce.run_waiting(v_job),
+		    'crowd', payonce.run_note_crowd(v_job, p_attempt) - 'tasks',
 		    'clock_miss', payonce.run_clock_miss(v_job, v_run, p_attempt, NULL),
 		    'unused_batch', payonce.run_unused_batch(v_job, p_attempt),
 		    'errors', v_errors, 'key_refused', v_refused)
@@ -566,6 +605,9 @@ BEGIN
 		    'without_result', payonce.run_without_result(v_job, v_run, p_attempt),
 		    'partial', payonce.run_partial(v_job, p_attempt),
 		    'limits', payonce.run_limit_reports(v_job, p_attempt),
+		    'waited', payonce.run_waited(v_job, p_attempt),
+		    'rebuy_limit', payonce.run_rebuy_limit(v_job, p_attempt),
+		    'replayed_refusals', payonce.run_replayed_refusals(v_job, p_attempt),
 		    'repeated', payonce.run_repeated(v_job, v_run, p_attempt),
 		    'miss', (SELECT a.miss FROM payonce.run_attempt a
 			WHERE a.attempt = p_attempt AND a.job_id = v_job));

@@ -1,0 +1,211 @@
+"""A run under a small limit: its closing lines give one command that works, and a replay takes the same path."""
+
+import os
+import re
+import shutil
+import subprocess
+import unittest
+from typing import Any
+
+from harness import processes, run_rig
+from harness.account import finish_both
+from harness.testcase import TestCase, need
+from mocks.token_vendor import TokenVendor
+
+KEYS = ["OPENAI_API_KEY", "ANTHROPIC_API_KEY", "GEMINI_API_KEY"]
+HEAD = """
+import json, os, sys, urllib.request
+def send(path, body):
+    data = body.encode() if isinstance(body, str) else json.dumps(body).encode()
+    headers = {"Authorization": "Bearer " + os.environ["PAYONCE_KEY"], "Content-Type": "application/json"}
+    return json.load(urllib.request.urlopen(urllib.request.Request(os.environ["PAYONCE_RUN_URL"] + path, data, headers)))
+def claude(text, tokens=128000, **more):
+    body = {"model": "claude-opus-5-5", "max_tokens": tokens, "messages": [{"role": "user", "content": text}]}
+    return send("/anthropic/v1/messages", body | more)["id"]
+def chat(text):
+    return send("/openai/v1/chat/completions", {"model": "gpt-4o-mini", "max_tokens": 9, "messages": [text]})["id"]
+def attempt(call, *words, **more):
+    try: return call(*words, **more)
+    except urllib.error.HTTPError as error: return f"{error.code} {error.read().decode()}"
+"""
+# Anthropic does not bill its own errors, so this is a proxy's.
+LOST = 502, {"message": "Bad gateway"}
+
+
+class Case(TestCase):
+    def setUp(self) -> None:
+        vendor.reset()
+        self.addCleanup(vendor.gate.set)
+        self.name = self._testMethodName
+
+    def start(self, *command: str, more: tuple[str, ...] = (), **options: Any) -> subprocess.Popen[str]:
+        return site.payonce("run", self.name, "--real-money", *more, "--", *command, **{"keys": KEYS} | options)
+
+    def go(self, program: str, *more: str, status: int = 0) -> str:
+        """Returns the program's output, and leaves the closing lines in self.err."""
+        (site.top / "program.py").write_text(HEAD + program)
+        out, self.err = finish_both(self.start("/usr/bin/python3", "program.py", more=more), status)
+        return out
+
+    def commands(self) -> list[str]:
+        """Apart from the one for a call that hangs."""
+        return re.findall(r"(?m)^    (\S*bin/payonce run (?!.*--park ).*)", self.err)
+
+    def only_command(self) -> str:
+        self.assertEqual(len(self.commands()), 1, self.err)
+        return self.commands()[0]
+
+    def paste(self, command: str, sent: int) -> None:
+        """The second time sends nothing."""
+        before = len(vendor.posts)
+        for _ in range(2):
+            self.err = finish_both(site.start("sh", "-c", command, keys=KEYS))[1]
+            self.assertEqual(len(vendor.posts) - before, sent, self.err)
+
+    def crowd(self, *command: str, limit: str, succeeds: bool = False) -> None:
+        """Ends the program once its calls wait.  The vendor keeps holding those that were sent."""
+        vendor.gate.clear()
+        run, said = self.start(*command, more=("--max-spend", limit)), ""
+        while "calls are waiting" not in said:
+            said += run.stderr.readline() or self.fail(said)
+        if succeeds:
+            vendor.gate.set()
+        else:
+            run.stdin.write("\n")
+            run.stdin.flush()
+        run.wait()
+        self.err = said + run.stderr.read()
+
+    def paste_crowd(self, command: str, calls: int) -> None:
+        run = site.start("sh", "-c", command, keys=KEYS)
+        processes.wait(lambda: len(vendor.bills) == calls, "all calls to be in flight")
+        vendor.gate.set()
+        finish_both(run)
+        self.paste(command, 0)
+
+
+THREADS = """
+import threading
+threading.Thread(target=lambda: sys.stdin.read(1) and os._exit(1), daemon=True).start()
+threads = [threading.Thread(target=claude, args=(f"brief {n}", 4000), kwargs=%r) for n in range(3)]
+for thread in threads: thread.start()
+for thread in threads: thread.join()
+"""
+
+
+class Advice(Case):
+    def threads(self, **more: Any) -> tuple[str, ...]:
+        (site.top / "program.py").write_text(HEAD + THREADS % more)
+        return "/usr/bin/python3", "program.py"
+
+    def test_a_limit_with_room_for_the_calls_that_waited(self) -> None:
+        self.crowd(*self.threads(), limit="0.1")
+        self.assertRegex(self.err, r"calls are waiting .* One reserves \$0.08\d*, since it asks for up to 4000 output")
+        self.assertRegex(self.err, r"calls waited .* room for 1 of 3 at once. One reserves \$0.08")
+        self.paste_crowd(self.only_command(), 3)
+
+    def test_a_program_that_has_waited_and_succeeded_needs_no_command(self) -> None:
+        self.crowd(*self.threads(), limit="0.1", succeeds=True)
+        self.assertIn("calls waited for each other", self.err)
+        self.assertEqual(self.commands(), [])
+
+    def test_a_refusal_names_its_amount(self) -> None:
+        self.go("claude('brief', 4000)", "--max-spend", "0.05", status=1)
+        self.assertRegex(self.err, r"needs \$0.08\d*, since it asks for up to 4000 output tokens \(max_tokens\)")
+        self.paste(self.only_command(), 1)
+
+    def test_a_limit_and_a_decision(self) -> None:
+        vendor.errors = [LOST]
+        program = "first = attempt(claude, 'brief', 4000); claude('brief too', 4000); assert 'gen' in first"
+        self.go(program, "--max-spend", "0.1", status=1)
+        self.assertRegex(self.only_command(), r"--max-spend 1\.\d+ --retry-parked")
+        self.paste(self.only_command(), 2)
+
+    def test_a_decision_that_the_limit_has_no_room_for(self) -> None:
+        for self.name, limit, is_raised in ("full", "0.1", True), ("roomy", "0.2", False):
+            vendor.errors = [LOST]
+            self.go("claude('brief', 4000)", "--max-spend", limit, status=1)
+            self.assertEqual(f"--max-spend {limit} " not in self.only_command(), is_raised)
+            self.paste(self.only_command(), 1)
+
+    def test_a_run_promises_only_identical_requests(self) -> None:
+        self.go("chat('a'); sys.exit(1)", status=1)
+        self.assertIn("To continue; identical requests are not bought again:", self.err)
+
+    def test_no_replay_is_advised_only_to_a_program_that_skips_work(self) -> None:
+        for count, is_advised in (3, False), (3, False), (2, True):
+            self.go(f"for _ in range({count}): chat('a')")
+            self.assertEqual("--no-replay" in self.err, is_advised)
+        self.name = "interrupted"
+        self.go("for text in 'aabb': chat(text)\nsys.exit(1)", status=1)
+        self.go("for text in 'aabbb': chat(text)")
+        self.assertNotIn("--no-replay", self.err)
+        self.assertIn("If the program skips finished work", self.err)
+        self.go("for text in 'bbb': chat(text)")
+        self.assertIn("needs --no-replay", self.err)
+
+
+class Keys(Case):
+    def test_an_exported_key_is_printed_as_its_variable(self) -> None:
+        key = run_rig.KEYS["OPENAI_API_KEY"]
+        (site.top / "program.py").write_text(HEAD + "chat('a'); print(sys.argv[1:]); sys.exit(1)")
+        words = "/usr/bin/python3", "program.py", key, f"--key=it's {key}.", "plain"
+        out, self.err = finish_both(self.start(*words), 1)
+        self.assertNotIn(key, self.err)
+        self.assertIn(' program.py "$OPENAI_API_KEY" ', self.only_command())
+        for _ in range(2):
+            self.assertEqual(finish_both(site.start("sh", "-c", self.only_command(), keys=KEYS), 1)[0], out)
+        self.assertEqual(len(vendor.posts), 1)
+        self.assertNotIn(key, finish_both(site.payonce("run", *words, keys=KEYS), 2)[1])
+        self.assertNotIn(key, finish_both(self.start(f"OPENAI_API_KEY={key}", "true"), None)[1])
+
+    def test_an_adopted_key_leaves_a_gap(self) -> None:
+        key = "made-up-for-adoption"
+        (site.top / "program.py").write_text(f"""import sys, urllib.request
+urllib.request.urlopen(urllib.request.Request("{vendor.url}/v1/chat/completions",
+    b'{{"model": "gpt-4o-mini", "messages": []}}', {{"Authorization": "Bearer " + sys.argv[1]}}))
+sys.exit(1)""")
+        for variables, shown in ({}, "'<YOUR KEY>'"), ({"MINE": key}, '"$MINE"'):
+            more = "--state", "adopting", "--stop"
+            self.err = finish_both(self.start("python3", "program.py", key, more=more, keys=[], **variables), 1)[1]
+            self.assertIn("adopted the program's key", self.err)
+            self.assertNotIn(key, self.err)
+            self.assertIn(f"program.py {shown}\n", self.err)
+
+
+class Replay(Case):
+    PROGRAM = "first = attempt(chat, 'a'); print(first, chat(first))"
+
+    def test_a_handled_refusal_is_replayed(self) -> None:
+        for status, code in (404, "thread_not_found"), (429, "rate_limit_exceeded"):
+            self.name, vendor.posts = code, []
+            vendor.errors = [(status, {"code": code, "message": "No."})]
+            first = self.go(self.PROGRAM)
+            for _ in range(2):
+                self.assertEqual(self.go(self.PROGRAM, "--replay-only"), first)
+                self.assertRegex(self.err, r"1 replayed.*; 1 got a recorded refusal\n")
+            self.assertEqual(len(vendor.posts), 2)
+            # A plain rerun sends it again, and then the answer is the recording.
+            accepted = self.go(self.PROGRAM)
+            self.assertEqual((len(vendor.posts), self.go(self.PROGRAM, "--replay-only")), (4, accepted))
+
+    def test_a_refused_key_account_or_limit_is_not(self) -> None:
+        for self.name, errors, more in (
+            ("key", [(401, {"code": "invalid_api_key"})], ()),
+            ("account", [(429, {"type": "insufficient_quota"})], ()),
+            ("limit", [], ("--max-spend", "0.0000001")),
+        ):
+            vendor.errors = errors
+            self.assertRegex(self.go("print(attempt(chat, 'a'))", *more), "^4")
+            self.assertRegex(self.go("print(attempt(chat, 'a'))", "--replay-only", status=75), "^424 .*not_recorded")
+
+
+if __name__ == "__main__":
+    need(modules := os.environ.get("NODE_PATH", ""), "NODE_PATH is not set")
+    vendor = TokenVendor()
+    with run_rig.RunRig(vendor) as site:
+        (site.top / "node_modules").symlink_to(modules)
+        shutil.copy(run_rig.TEST_DIR / "ten_calls.mjs", site.top)
+        # It saves each start that of an instance.
+        site.start_run("holder", "sh", "-c", "echo; cat", keys=KEYS).stdout.readline()
+        unittest.main(warnings="ignore")
