@@ -15,9 +15,7 @@ SELECT t.id, t.attempt, j.name, t.status, t.reason, t.cost_actual, t.cost_estima
   FROM payonce.job_page($1, $2, $3) j
   JOIN payonce.generation_task t ON t.id = j.task_id
   LEFT JOIN LATERAL (
-	SELECT f.step, f.is_optional, f.submit_started_at
-	  FROM payonce.job o JOIN payonce.generation_task f ON f.id = ANY (o.tasks)
-	 WHERE t.is_optional AND o.id = t.job_id AND f.fallback_for = t.step LIMIT 1) f ON true
+	SELECT * FROM payonce.partner_of(t) WHERE t.is_optional AND t.fallback_for IS NULL OFFSET 0) f ON true
   LEFT JOIN payonce.prompt_of(t.input) o(prompt) ON true,
        LATERAL (SELECT payonce.detail_summary(t.provider, t.detail)) w(why)
  ORDER BY j.rank, j.line, j.task_id

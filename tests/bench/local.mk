@@ -42,6 +42,7 @@ EXTRA_DIST += \
 	tests/bench/bench_instance.py \
 	tests/bench/bench_instructions.py \
 	tests/bench/bench_job_edit.py \
+	tests/bench/bench_moves.py \
 	tests/bench/bench_life.py \
 	tests/bench/bench_outage.py \
 	tests/bench/bench_preload.py \

@@ -71,7 +71,7 @@ class Ids(Case):
 
     def test_a_restore_finds_the_attempt_that_followed(self):
         adopt(self.lost)
-        db.execute(RECEIPT.replace("{1}", "{2}"), self.lost.lease["id"])
+        db.execute(RECEIPT.replace("'attempt', 1", "'attempt', 2"), self.lost.lease["id"])
         # The worker that polls the entered id must have lost its lease.
         write(self.lost.lease | {"op": "park", "reason": "id_not_found", "request_id": "wrong"})
         self.assertEqual(state(self.lost), ("SUBMITTED", "true-id", None))

@@ -36,7 +36,7 @@ def setUpModule():
     global db
     db = job_rig.start()
     db.execute(BOOKS)
-    db.execute("SET plan_cache_mode = force_generic_plan")
+    db.execute("SET plan_cache_mode = force_generic_plan; SET jit = off")
     db.execute("""DELETE FROM payonce.kind WHERE kind = 'webhook-shop';
         INSERT INTO payonce.kind (kind, provider, model, estimate, currency, has_half_price, by_host)
         VALUES ('text', 'p', 'm', 1, 'USD', true, 'a');

@@ -581,6 +581,47 @@ class CanceledWhileParked(Case):
         self.assertEqual((status(job), events("job.ended")), ("OUTCOME_UNKNOWN", []))
 
 
+class LargeJobs(TestCase):
+    """The work for a step does not grow with its job."""
+
+    def reads(self, action):
+        query = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relname = 'generation_task'"
+        before = int(db.execute(query))
+        action()
+        return int(db.execute(query)) - before
+
+    def reads_for_a_step(self, count, is_stale):
+        steps = {f"p{n}": PICTURE | {"input": {"n": n}} for n in range(count // 2)}
+        body = {"steps": steps | {f"s{name}": SPARE | {"fallback_for": name} for name in steps}}
+        lose()
+        db.execute("VACUUM ANALYZE payonce.generation_task")
+        db.execute("BEGIN")
+        try:
+            job_rig.order(body)
+            if not is_stale:
+                db.execute("ANALYZE payonce.generation_task")
+            (task,) = claim()
+            figures = {
+                "mark": self.reads(lambda: write(task, "mark")),
+                "repeat": self.reads(lambda: job_rig.order(body)) / count,
+            }
+            pass_time()
+            expiry = self.reads(tick)
+            self.assertEqual(
+                db.execute("SELECT count(*) FROM payonce.generation_task WHERE reason = 'expired'"), str(len(steps) - 1)
+            )
+            return figures | {"expiry": expiry / len(steps)}
+        finally:
+            db.execute("ROLLBACK")
+
+    def test_a_step_reads_as_many_rows_in_a_job_of_400_as_in_one_of_40(self):
+        for is_stale in False, True:
+            small, large = (self.reads_for_a_step(count, is_stale) for count in (40, 400))
+            for name in small:
+                with self.subTest(name, is_stale=is_stale):
+                    self.assertLess(large[name], 1.5 * small[name] + 5)
+
+
 if __name__ == "__main__":
     testcase.restart_under("with-pg")
     unittest.main()

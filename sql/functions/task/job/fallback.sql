@@ -4,7 +4,7 @@
 -- The first step is stored as optional, so the fallback has the outcome of the pair, and
 -- dependents wait for both.  send_refusal() guards the mark, so at most one of them is billed.
 
--- What is wrong with these members of a step, or NULL.  p_parents has the steps that it names.
+-- Returns what is wrong with these members of a step, or NULL.  p_parents has the steps that it names.
 CREATE OR REPLACE FUNCTION payonce.fallback_fault(p_name text, p_steps jsonb, p_parents text[])
 RETURNS text LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -39,8 +39,6 @@ BEGIN
 	    THEN format('write "optional" on "%s", where it covers both steps', v_first)
 	    WHEN v_first = ANY (p_parents)
 	    THEN format('it runs only if "%s" has failed, so it cannot use that step', v_first)
-	    WHEN payonce.fallbacks_in(p_steps)->>v_first <> p_name
-	    THEN format('"%s" has another fallback, and can have only one', v_first)
 	    END;
 END $$;
 
@@ -52,14 +50,22 @@ BEGIN
 	    WHERE s.value->>'fallback_for' IS NOT NULL);
 END $$;
 
--- Adds what "fallback_for" implies to checked steps, and to the lists of their parents.
+-- Adds what "fallback_for" implies to checked steps, and to the lists of their parents.  It refuses
+-- a second fallback, since a check of each step would read the whole job every time.
 CREATE OR REPLACE FUNCTION payonce.pair_steps(INOUT steps jsonb, INOUT waits jsonb)
 LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
 	v_fallbacks	jsonb := payonce.fallbacks_in(steps);
+	v_second	record;
 BEGIN
 	IF v_fallbacks IS NULL THEN
 		RETURN;
+	END IF;
+	SELECT s.key, s.value->>'fallback_for' AS first INTO v_second FROM jsonb_each(steps) s
+	 WHERE v_fallbacks->>(s.value->>'fallback_for') <> s.key;
+	IF FOUND THEN
+		RAISE 'payonce: step %: "%" has another fallback, and can have only one', v_second.key,
+		    v_second.first USING ERRCODE = 'invalid_parameter_value';
 	END IF;
 	SELECT jsonb_object_agg(w.key, (
 		SELECT coalesce(jsonb_agg(n.name ORDER BY p.ord, n.ord), '[]')
@@ -89,19 +95,21 @@ BEGIN
 	   AND (p_within_s IS NOT NULL OR t.fallback_for IS DISTINCT FROM p_first);
 END $$;
 
--- The other task of a pair.  A restored task may lack its parents, so the job's list decides.
+-- Returns the other task of a pair, or a row of nulls.  A restored task may lack its parents, so the
+-- job's list decides.  The index task_pair finds the candidates without reading the job's tasks.
 CREATE OR REPLACE FUNCTION payonce.partner_of(t payonce.generation_task)
-RETURNS payonce.generation_task LANGUAGE plpgsql STABLE
-    SET enable_seqscan = off
+RETURNS payonce.generation_task LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 DECLARE
-	v_listed	bigint[] := (SELECT j.tasks FROM payonce.job j WHERE j.id = t.job_id);
 	v_partner	payonce.generation_task;
 BEGIN
-	IF t.id = ANY (v_listed) THEN
-		SELECT o.* INTO v_partner FROM payonce.generation_task o
-		 WHERE o.id = ANY (v_listed) AND (o.fallback_for = t.step OR o.step = t.fallback_for) IS TRUE;
-	END IF;
+	SELECT o.* INTO v_partner FROM payonce.generation_task o
+	 WHERE coalesce(o.job_id, 0) = t.job_id AND o.step IS NOT NULL
+	   AND coalesce(o.fallback_for, o.step) = coalesce(t.fallback_for, t.step)
+	   AND CASE WHEN (o.fallback_for IS NULL) <> (t.fallback_for IS NULL)
+		THEN (SELECT t.id = ANY (j.tasks) AND o.id = ANY (j.tasks) FROM payonce.job j
+		    WHERE j.id = t.job_id) END;
 	RETURN v_partner;
 END $$;
 
