@@ -14,6 +14,7 @@
 #include "common/choice.h"
 #include "common/err.h"
 #include "common/mem.h"
+#include "common/num.h"
 #include "common/scope.h"
 #include "provider/parts.h"
 #include "provider/protected_host.h"
@@ -21,6 +22,31 @@
 
 enum { HEADER_MAX = 16 << 10, FOREGROUND_S = 900, PREFER_WAIT_S = 60,
     DAY_S = 86400 };
+
+static int64_t
+take_term(char **rest)
+{
+	const char *text = strsep(rest, ";");
+	int64_t n = 0;
+
+	if (text == NULL || num_parse_i64(text, 1, INT32_MAX, &n) != 0)
+		return 0;
+	return n;
+}
+
+struct forward_terms
+forward_read_terms(const char *envelope)
+{
+	char word[128], *rest = word;
+	struct forward_terms terms;
+
+	(void)strlcpy(word, envelope, sizeof(word));
+	word[strcspn(word, " \n")] = '\0';
+	(void)strsep(&rest, ";");
+	terms.max_output = take_term(&rest);
+	terms.stored_tokens = take_term(&rest);
+	return terms;
+}
 
 int
 forward_parse(char *envelope, size_t len, struct forward *ret)
@@ -32,7 +58,10 @@ forward_parse(char *envelope, size_t len, struct forward *ret)
 	end[1] = '\0';
 	line = strsep(&rest, "\n");
 	ret->headers = rest;
-	ret->price = strsep(&line, " ");
+	char *word = strsep(&line, " ");
+
+	word[strcspn(word, ";")] = '\0';
+	ret->price = word;
 	ret->mode = ret->price[0];
 	ret->price += ret->mode != '\0';
 	ret->token = strsep(&line, " ");

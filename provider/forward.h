@@ -4,7 +4,8 @@
  *
  * The envelope is the line "MODE TOKEN ORIGIN METHOD URL", one line for each
  * header, an empty line, and the body.  MODE is a letter; an unlisted request's
- * price in USD may follow it.
+ * price in USD may follow it, and then a run's terms as ";CAP;STORED"
+ * (sql/functions/money/call_terms.sql).
  */
 #ifndef PAYONCE_FORWARD_H
 #define PAYONCE_FORWARD_H
@@ -40,6 +41,14 @@ struct forward {
 	size_t		 rest_len;
 };
 
+/* Each is 0 if the envelope does not state it. */
+struct forward_terms {
+	int64_t		 max_output;
+	int64_t		 stored_tokens;	/* as in struct task_context */
+};
+
+/* Needs only the envelope's first word. */
+struct forward_terms	forward_read_terms(const char *envelope);
 /* Splits a NUL-terminated envelope in place.  0 or PO_EINVAL. */
 int	forward_parse(char *envelope, size_t len, struct forward *ret);
 /* Builds the paid request; results as of provider_build_submit(). */

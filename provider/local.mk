@@ -26,6 +26,8 @@ libprovider_a_SOURCES = \
 	provider/identity.h \
 	provider/json.c \
 	provider/json.h \
+	provider/json_edit.c \
+	provider/json_edit.h \
 	provider/key_mask.c \
 	provider/key_mask.h \
 	provider/keys.c \
@@ -33,6 +35,8 @@ libprovider_a_SOURCES = \
 	provider/links.c \
 	provider/links.h \
 	provider/money.c \
+	provider/output_cap.c \
+	provider/output_cap.h \
 	provider/parts.h \
 	provider/picture_stream.c \
 	provider/picture_stream.h \

@@ -174,6 +174,8 @@ struct task_context {
 	const char	*origin;	/* replaces that of base, or NULL */
 	const char	*input;		/* JSON text */
 	size_t		 input_len;
+	/* Of the earlier response that the input names; 0: unknown. */
+	int64_t		 stored_tokens;
 	const char	*poll;		/* JSON, the poll's answer, or NULL */
 	const struct upload *upload;	/* or NULL */
 	bool		 omits_account;	/* as its paid request did */

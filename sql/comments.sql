@@ -394,6 +394,9 @@ COMMENT ON TABLE payonce.run_attempt IS
 COMMENT ON TABLE payonce.run_call IS
     'The calls that each attempt of a run has open or has received, by fingerprint and position '
     'among identical requests.';
+COMMENT ON TABLE payonce.call_terms IS
+    'The --max-output under which a run''s call is sent, and the tokens of the stored '
+    'conversation that it continues.';
 COMMENT ON TABLE payonce.run_refusal IS
     'How often the gateway has refused or passed on the requests of a run attempt, by cause.';
 COMMENT ON TABLE payonce.run_address IS

@@ -161,6 +161,7 @@ job_context(const struct job *j, const struct worker *w,
 	ret->origin = j->origin;
 	ret->input = j->input;
 	ret->input_len = j->input_len;
+	ret->stored_tokens = j->stored_tokens;
 }
 
 struct attempt

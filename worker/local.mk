@@ -37,6 +37,8 @@ libworker_a_SOURCES = \
 	worker/submit/background.c \
 	worker/submit/deadman.c \
 	worker/submit/deadman.h \
+	worker/submit/envelope.c \
+	worker/submit/envelope.h \
 	worker/submit/find.c \
 	worker/submit/identify.c \
 	worker/submit/key_check.c \

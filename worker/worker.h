@@ -118,6 +118,8 @@ struct job {
 	char		*saved;		/* see struct attempt */
 	char		*input;
 	size_t		 input_len;
+	bool		 is_capped;	/* input replaces the request's body */
+	int64_t		 stored_tokens;	/* see struct task_context */
 	char		*parents;	/* for who needs their files */
 	size_t		 parents_len;
 	char		*request;	/* a gateway caller's, in base64 */

@@ -262,7 +262,7 @@ price_limits(const struct provider *p, const struct task_context *task,
 		if (l->has_12h_cache && tokens_rate(&t->rates, "write_12h",
 		    write) && decimal_is_above(write, in))
 			memcpy(in, write, DECIMAL_MAX);
-		if (l->is_in_open)
+		if (l->is_in_open || l->stored > 0)
 			raise_rate(t, media, in);
 		raise_rate(t, outs, out);
 		raise_rate(t, fees, fee);
@@ -307,7 +307,7 @@ bound_tokens(const struct provider *p, const struct task_context *task,
 	struct token_limits	 stated, most;
 	const char		*unpriced = NULL;
 
-	token_limits_read(p->cost.format, input, &stated);
+	token_limits_read(p->cost.format, input, task->stored_tokens, &stated);
 	if (is_image && is_stated(input, "quality") && is_stated(input, "size"))
 		stated.out = stated.choices * image_maximum(task->model, input);
 	most = stated;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/num.h"
+#include "provider/price/pricing.h"
 #include "provider/price/usage.h"
 
 enum {
@@ -37,6 +38,20 @@ maximum(const struct rates *own, const struct rates *listed, const char *name,
 	if (num_parse_i64(text, 1, INT32_MAX, &n) != 0)
 		return fallback;
 	return n;
+}
+
+void
+model_maxima_find(const struct provider *p, const char *model,
+    struct model_maxima *ret)
+{
+	const struct rate_query any = { .tier = "" };
+	struct rates own, listed;
+	struct slice vendor;
+
+	pricelist_rates(provider_listing(p, model, &vendor), &any, &own);
+	listed_maxima(model, &listed);
+	ret->context = maximum(&own, &listed, "context", 0);
+	ret->output = maximum(&own, &listed, "output", 0);
 }
 
 static void

@@ -26,11 +26,12 @@ static const char *const media[] = { "image_url", "video_url", "document_url",
     "input_audio", "file", "file_id", "file_url", "file_data", "fileData",
     "inline_data", "inlineData", "source", "image", "images", "mask", "audio",
     "image[]", NULL };
-static const char *const stored[] = { "previous_response_id", "conversation",
-    "cachedContent", "cached_content", "prompt/id", "promptVariables",
-    "previous_interaction_id", "continuation_token", "continuationToken",
-    "agent", "environment", "thread/previous_message_id", "resumption/token",
-    NULL };
+static const char *const stored[] = { "conversation", "cachedContent",
+    "cached_content", "prompt/id", "promptVariables", "continuation_token",
+    "continuationToken", "agent", "environment", "resumption/token", NULL };
+/* payonce.stored_tokens() reads the same members. */
+static const char *const earlier[] = { "previous_response_id",
+    "previous_interaction_id", "thread/previous_message_id", NULL };
 static const char *const server_side[] = { "web_search_options", "mcp_servers",
     "context_management", "container", "plugins", "search_parameters",
     "models", "fallbacks", "prediction", "reasoning/mode", NULL };
@@ -38,9 +39,10 @@ static const char *const server_side[] = { "web_search_options", "mcp_servers",
 static const char *const schemas[] = { "tools", "toolConfig", "functions",
     "response_format", "output_config", "output_format", "format",
     "responseSchema", "responseJsonSchema", NULL };
-static const char *const maxima[] = { "max_tokens", "max_completion_tokens",
-    "max_output_tokens", "inferenceConfig/maxTokens",
-    "generationConfig/maxOutputTokens", "generation_config/max_output_tokens",
+const char *const token_limits_maxima[] = { "max_tokens",
+    "max_completion_tokens", "max_output_tokens", "inferenceConfig/maxTokens",
+    "generationConfig/maxOutputTokens", "generationConfig/max_output_tokens",
+    "generation_config/maxOutputTokens", "generation_config/max_output_tokens",
     NULL };
 static const char *const choices[] = { "n", "best_of",
     "generationConfig/candidateCount", "generationConfig/candidate_count",
@@ -168,7 +170,7 @@ read_settings(const char *format, struct jtext request, int64_t prompts,
 
 	if (n < CHOICES_MAX)
 		n *= prompts;
-	l->out = largest(request, maxima, 0);
+	l->out = largest(request, token_limits_maxima, 0);
 	l->choices = MIN(n, CHOICES_MAX);
 	l->is_regional = jtext_is(json_at(request, "inference_geo"), "us");
 	json_copy(json_at(request, "service_tier"), l->tier, sizeof(l->tier));
@@ -179,6 +181,8 @@ read_settings(const char *format, struct jtext request, int64_t prompts,
 	    token_limits_has_vendor_tools(json_at(request, "tools")) ||
 	    token_limits_has_vendor_tools(json_at(request, "toolConfig/tools"));
 	l->is_in_open |= l->has_tools || has_any(request, stored);
+	if (l->stored == 0)
+		l->is_in_open |= has_any(request, earlier);
 	if (strcmp(format, "images") == 0)
 		l->out = image_tokens(json_at(request, "quality"));
 	else
@@ -204,14 +208,16 @@ count_prompts(struct jtext request)
 
 void
 token_limits_read(const char *format, struct jtext request,
-    struct token_limits *l)
+    int64_t stored_tokens, struct token_limits *l)
 {
 	SCOPED_BUF struct buf settings = { .max = request.len + 1 };
 
-	*l = (struct token_limits){ .typical_in = (int64_t)request.len / 4,
-	    .in = (int64_t)request.len + TEMPLATE_TOKENS };
-	l->has_long_cache = memmem(request.at, request.len, "\"1h\"", 4) !=
-	    NULL;
+	*l = (struct token_limits){ .stored = stored_tokens,
+	    .typical_in = stored_tokens + (int64_t)request.len / 4,
+	    .in = stored_tokens + (int64_t)request.len + TEMPLATE_TOKENS };
+	/* The stored part may be written to the cache again, for an hour. */
+	l->has_long_cache = stored_tokens > 0 ||
+	    memmem(request.at, request.len, "\"1h\"", 4) != NULL;
 	l->is_in_open = memmem(request.at, request.len, FORWARD_OMITTED,
 	    strlen(FORWARD_OMITTED)) != NULL;
 	scan_members(request, l);

@@ -39,6 +39,7 @@ struct usage {
 struct token_limits {
 	int64_t	 in, out;	/* as far as the request states them */
 	int64_t	 typical_in;
+	int64_t	 stored;	/* the part of in that an earlier response has */
 	int64_t	 choices;
 	bool	 is_in_open;	/* media, stored context or tools add to in */
 	bool	 is_out_open;
@@ -71,8 +72,12 @@ int		decimal_add_times(char sum[DECIMAL_MAX], int64_t count,
 
 /* token_limits.c */
 
+/* The members that limit the output; NULL ends the list. */
+extern const char *const	token_limits_maxima[];
+
+/* stored_tokens: as in struct task_context. */
 void		token_limits_read(const char *format, struct jtext request,
-		    struct token_limits *ret);
+		    int64_t stored_tokens, struct token_limits *ret);
 /* Opens the input, and counts this value as a file instead of text. */
 void		token_limits_add_media(struct token_limits *, struct jtext);
 /* Whether a list has a tool that the vendor runs itself. */
@@ -85,6 +90,15 @@ void		content_scan(struct jtext request, struct token_limits *);
 
 /* model_limits.c */
 
+/* Each is 0 if it is unknown. */
+struct model_maxima {
+	int64_t	 context, output;
+};
+
+struct provider;
+
+void		model_maxima_find(const struct provider *, const char *model,
+		    struct model_maxima *ret);
 /* Raises in and out to the model's maxima where the request is open. */
 void		token_limits_widen(struct token_limits *, const char *model,
 		    const struct rates *);

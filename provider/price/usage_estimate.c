@@ -134,7 +134,8 @@ complete(const struct provider *p, const struct task_context *task,
 
 	if (rc != 0)
 		return rc == PO_ENOMEM ? rc : PO_ENOENT;
-	token_limits_read(p->cost.format, jtext_of(&input), l);
+	token_limits_read(p->cost.format, jtext_of(&input), task->stored_tokens,
+	    l);
 	if (t->counts[METER_IN] == 0)
 		t->counts[METER_IN] = l->typical_in;
 	if (l->out > 0 && arrived > l->out)

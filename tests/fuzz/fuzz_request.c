@@ -14,6 +14,7 @@
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/lib/vendors/models.h"
+#include "provider/output_cap.h"
 #include "provider/price/pricing.h"
 #include "provider/price/usage_event.h"
 #include "tests/fuzz/fuzz.h"
@@ -104,6 +105,30 @@ check_request(const struct provider *p, struct request *r)
 	fuzz_count(is_json ? OUT_JSON : OUT_FORM);
 }
 
+/* A cap leaves valid JSON.  Without escapes in its names, one pass is enough. */
+static void
+check_cap(const struct provider *p, const char *model, const char *body)
+{
+	const struct output_cap cap = { 8, model, "" };
+	struct buf capped, again = {}, clean = { .max = 2 * FUZZ_OUTPUT_MAX };
+	const int rc = output_cap_apply(p, &cap, slice_of(body), &capped);
+
+	fuzz_expect(rc >= 0, "a cap can be applied");
+	if (rc == 1) {
+		const struct slice text = { buf_text(&capped),
+		    buf_left(&capped) };
+
+		fuzz_expect(jtext_clean(text.at, text.len, &clean) == 0,
+		    "a capped request is as valid as it was");
+		fuzz_expect(memchr(text.at, '\\', text.len) != NULL ||
+		    output_cap_apply(p, &cap, text, &again) == 0,
+		    "a capped request has no higher maximum left");
+	}
+	buf_done(&capped);
+	buf_done(&again);
+	buf_done(&clean);
+}
+
 static void
 check(const struct provider *p, const char *model, const struct buf *input)
 {
@@ -148,8 +173,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	buf_init(&input, FUZZ_OUTPUT_MAX);
 	if (rest != NULL && (p = conf_find_provider(shipped, name)) != NULL &&
 	    text_valid_len(model, strlen(model)) == strlen(model) &&
-	    jtext_clean(rest, strlen(rest), &input) == 0)
+	    jtext_clean(rest, strlen(rest), &input) == 0) {
 		check(p->provider, model, &input);
+		check_cap(p->provider, model, rest);
+	}
 	buf_done(&input);
 	mem_free(text);
 	return 0;

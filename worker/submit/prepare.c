@@ -17,6 +17,7 @@
 #include "transfer/failure.h"
 #include "worker/file/input.h"
 #include "worker/file/splice.h"
+#include "worker/submit/envelope.h"
 
 static void	submit_on_upload(struct http_call *, void *);
 static void	submit_put(struct submit *, const struct upload_target *);
@@ -30,8 +31,11 @@ static void	submit_on_quote(struct http_call *, void *);
 static int
 submit_bound(struct submit *s)
 {
+	const int rc = envelope_apply_terms(s->w->provider, &s->job);
 	struct task_context ctx;
 
+	if (rc != 0)
+		return rc;
 	job_context(&s->job, s->w, &ctx);
 	return provider_bound(s->w->provider, &ctx, &s->bound);
 }

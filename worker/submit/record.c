@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include <event2/event.h>
-#include "common/codec.h"
 #include "common/err.h"
 #include "common/fdutil.h"
 #include "common/mem.h"
@@ -29,6 +28,7 @@
 #include "transfer/key_filter.h"
 #include "transfer/result.h"
 #include "worker/file/splice.h"
+#include "worker/submit/envelope.h"
 
 enum {
 	EVENT_MAX = 64 << 20,
@@ -58,37 +58,6 @@ struct record {
 	struct buf		 text;		/* of a short stream */
 	size_t			 text_len;	/* also of a long one */
 };
-
-/* Decodes the row's base64, with room for a large body; the caller frees. */
-static char *
-decode(const struct job *j, size_t *ret_len)
-{
-	struct codec_decoder	 d = { 0 };
-	uint8_t			*out = mem_alloc(j->request_len + j->body_len +
-				    1);
-
-	if (out == NULL)
-		return NULL;
-	*ret_len = 0;
-	if (codec_decode(&d, j->request, j->request_len, out, ret_len) != 0 ||
-	    !codec_is_complete(&d))
-		*ret_len = 0;
-	out[*ret_len] = '\0';
-	return (char *)out;
-}
-
-static int
-append_body(const struct job *j, char *envelope, size_t *len)
-{
-	SCOPED_FD int fd = open(j->body, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-
-	if (fd == -1)
-		return PO_EIO;
-	if (read(fd, envelope + *len, j->body_len) != (ssize_t)j->body_len)
-		return PO_EIO;
-	*len += j->body_len;
-	return 0;
-}
 
 static void
 note_object(struct submit *s, const struct answer *a)
@@ -193,17 +162,11 @@ build_forwarded(struct submit *s, const struct task_context *ctx,
 	if ((r->ev_hold = evtimer_new(s->w->base, on_hold, &r->file)) == NULL)
 		return PO_ENOMEM;
 
-	size_t len = 0;
-	SCOPED_TEXT char *envelope = decode(&s->job, &len);
+	SCOPED_TEXT char *envelope = NULL;
 	struct forward f;
-	int rc;
+	int rc = envelope_read(&s->job, &envelope, &f);
 
-	if (envelope == NULL)
-		return PO_ENOMEM;
-	if (s->job.body != NULL &&
-	    (rc = append_body(&s->job, envelope, &len)) != 0)
-		return rc;
-	if ((rc = forward_parse(envelope, len, &f)) != 0)
+	if (rc != 0)
 		return rc;
 	(void)snprintf(r->token, sizeof(r->token), "%s", f.token);
 	r->is_waiting = f.mode == FORWARD_WAITING &&
