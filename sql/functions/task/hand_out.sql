@@ -109,7 +109,8 @@ BEGIN
 	    greatest(0, extract(epoch FROM v_now - u.submitted_at) * 1000)
 		::bigint, d.early_ms, d.late_ms,
 	    -- A restored call has no envelope, and is never sent.  No call follows its kind.
-	    (SELECT encode(overlay(coalesce(r.envelope, 'W') PLACING
+	    (SELECT encode(overlay(coalesce(payonce.with_terms(r.envelope, u.id, u.job_id,
+		u.submit_started_at IS NOT NULL), r.envelope, 'W') PLACING
 		CASE WHEN c.is_detached THEN 'Q' ELSE 'W' END::bytea FROM 1),
 		'base64') FROM payonce.call c WHERE c.task_id = u.id
 	        AND c.is_detached IS NOT NULL AND u.status = 'RUNNING'
