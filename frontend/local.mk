@@ -259,6 +259,8 @@ libcli_a_SOURCES = \
 	frontend/lib/vendors/sdks.c \
 	frontend/lib/vendors/sdks.h \
 	frontend/run/bypass.c \
+	frontend/run/cap.c \
+	frontend/run/cap.h \
 	frontend/run/channels.c \
 	frontend/run/command.c \
 	frontend/run/context.c \

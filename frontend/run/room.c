@@ -12,6 +12,7 @@
 #include "common/scope.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/lib/advice/limits.h"
+#include "frontend/run/cap.h"
 #include "provider/parts.h"
 
 /* Introduces the command that makes room; "" if there is none. */
@@ -36,6 +37,10 @@ room_print_demand(struct jtext demand)
 	if (jtext_is(source, "tokens"))
 		(void)fprintf(stderr, "since it asks for up to %lld output "
 		    "tokens (max_tokens)",
+		    count_of(jtext_child(demand, "tokens")));
+	else if (jtext_is(source, "capped"))
+		(void)fprintf(stderr, "since it asks for up to %lld output "
+		    "tokens, which --max-output lowers if it can",
 		    count_of(jtext_child(demand, "tokens")));
 	else if (jtext_is(source, "open"))
 		(void)fputs("by the model's maximum, since it leaves the size "
@@ -92,18 +97,27 @@ amend(const struct attempt *a, const char *option, const char *value)
 static void
 make_room(const struct attempt *a, const char *enough, bool has_waited)
 {
-	char for_all[TEXT_MAX];
+	const long long cap = cap_choose(a);
+	const char *whom = text_if(has_waited,
+	    ", with room for all of them at once");
+	char for_all[TEXT_MAX], tokens[24];
 
-	(void)strlcpy(heading, "To continue under a higher limit",
-	    sizeof(heading));
 	(void)text_of(report_member(a, "waited/limit/enough"), "0", for_all);
-	if (has_waited && (enough == NULL ||
-	    decimal_is_above(for_all, enough))) {
+	if (has_waited && (enough == NULL || decimal_is_above(for_all, enough)))
 		enough = for_all;
-		(void)strlcat(heading, ", with room for all of them at once",
-		    sizeof(heading));
+	if (cap == 0) {
+		(void)snprintf(heading, sizeof(heading), "To continue under a "
+		    "higher limit%s", whom);
+		amend(a, a->choices.limit_option, enough);
+		return;
 	}
-	amend(a, a->choices.limit_option, enough);
+	(void)fprintf(stderr, "  A cap on each answer lowers that amount. It "
+	    "cuts a longer answer, which is then named here. Without a cap, "
+	    "the limit would have to be $%s.\n", enough);
+	(void)snprintf(heading, sizeof(heading), "To continue under the same "
+	    "limit%s", whom);
+	(void)snprintf(tokens, sizeof(tokens), "%lld", cap);
+	amend(a, "--max-output", tokens);
 }
 
 /* A parked call keeps its reservation beside that of its second purchase. */

@@ -385,6 +385,8 @@ cmd_run(struct cli *cli, int argc, char **argv)
 		    "has a service's client key, as does PAYONCE_KEY"),
 		OPT("limit", "USD", &c->limit, "another name for --max-spend"),
 		OPT_GROUP("With --real-money"),
+		OPT("max-output", "TOKENS", &c->max_output_text, "caps each "
+		    "answer, so that more calls fit under the limit at once"),
 		OPT("protect", "HOST", c->protect, "protects the POSTs to an "
 		    "API without a provider file", OPT_REPEATS),
 		OPT("state", "DIR", &instance.options.state,

@@ -32,6 +32,8 @@ struct run_options {
 	const char	*rebuy_option;	/* that has given rebuy_below */
 	struct rebuy	 remembered;	/* is_yes: it has, instead */
 	const char	*estimate;
+	const char	*max_output_text;
+	int64_t		 max_output;	/* 0: none */
 	const char	*park;
 	const char	*new_address;
 	const char	*redo[REPEATS_MAX + 1];

@@ -18,10 +18,12 @@
 #include "frontend/run/run_instance.h"
 #include "frontend/tasks/retry.h"
 #include "provider/json.h"
+#include "provider/output_cap.h"
 
 #define VENDOR_LETTERS	"abcdefghijklmnopqrstuvwxyz0123456789_.:-"
 
 enum { QUERY_MAX = 1 << 16 };
+constexpr int64_t OUTPUT_MAX = 100000000;
 
 static bool
 is_amount(const char *text)
@@ -98,6 +100,10 @@ run_options_merge(const struct cli *cli, struct run_options *c,
 	if (expected != NULL && c->rebuy_below != NULL)
 		return cli_usage(cli, "give --rebuy-below or " REBUY_EXPECTED
 		    ", not both");
+	if (c->max_output_text != NULL && num_parse_i64(c->max_output_text,
+	    OUTPUT_CAP_MIN, OUTPUT_MAX, &c->max_output) != 0)
+		return cli_usage(cli, "--max-output takes a number of tokens "
+		    "from %lld up, such as 8000", (long long)OUTPUT_CAP_MIN);
 	c->limit_option = c->limit != NULL ? "--limit" : "--max-spend";
 	c->limit = text_or(max_spend, c->limit);
 	c->rebuy_option = expected != NULL ? REBUY_EXPECTED : "--rebuy-below";
@@ -135,6 +141,9 @@ run_options_check(const struct attempt *a, bool is_own)
 	if (!is_own && c->rebuy_below != NULL)
 		return cli_usage(a->cli, "%s needs --real-money; at a service, "
 		    "unknown { } in payonce.conf decides", c->rebuy_option);
+	if (!is_own && c->max_output > 0)
+		return cli_usage(a->cli, "--max-output needs --real-money; at "
+		    "a service, lower max_tokens in the program");
 	if (!is_own && (c->pass[0] != NULL || c->price[0] != NULL))
 		return cli_usage(a->cli, "%s needs --real-money; at a service, "
 		    "the provider files list the paths", c->pass[0] != NULL ?
@@ -239,6 +248,8 @@ put_query(const struct attempt *a, struct buf *out)
 	buf_puts(out, "?begin=");
 	if (c->limit != NULL)
 		buf_printf(out, "&limit=%s", c->limit);
+	if (c->max_output > 0 && !c->only_replays)
+		buf_printf(out, "&max_output=%lld", (long long)c->max_output);
 	if (c->new_address != NULL)
 		buf_printf(out, "&new_address=%s", c->new_address);
 	for (size_t i = 0; c->redo[i] != NULL; i++)

@@ -12,6 +12,7 @@
 #include "common/text.h"
 #include "conf/conf.h"
 #include "frontend/lib/advice/again.h"
+#include "frontend/run/cap.h"
 #include "frontend/run/preload.h"
 #include "frontend/run/prices.h"
 #include "frontend/run/protect_advice.h"
@@ -326,9 +327,11 @@ summary_print(const struct attempt *a, int status)
 	notes_print_lookups(a);
 	notes_print_open(a);
 	notes_print_partial(a);
+	cap_print_cut(a);
 	notes_print_queued(a);
 	notes_print_expiry(a);
-	if (has_failed && report_count(a, "last_task") > 0)
+	if (has_failed && report_count(a, "last_task") > 0 &&
+	    !cap_has_cut(a, report_count(a, "last_task")))
 		print_last(a, WIFSIGNALED(status));
 	prices_print_paths(a);
 	(void)notes_print_fees(a);

@@ -1,5 +1,6 @@
 """A run under a small limit: its closing lines give one command that works, and a replay takes the same path."""
 
+import json
 import os
 import re
 import shutil
@@ -10,7 +11,7 @@ from typing import Any
 from harness import processes, run_rig
 from harness.account import finish_both
 from harness.testcase import TestCase, need
-from mocks.token_vendor import TokenVendor
+from mocks.token_vendor import TokenVendor, maximum
 
 KEYS = ["OPENAI_API_KEY", "ANTHROPIC_API_KEY", "GEMINI_API_KEY"]
 HEAD = """
@@ -30,6 +31,10 @@ def attempt(call, *words, **more):
 """
 # Anthropic does not bill its own errors, so this is a proxy's.
 LOST = 502, {"message": "Bad gateway"}
+
+
+def sql(query: str) -> str:
+    return finish_both(site.start("psql", "-XAt", "-h", site.state / "run", "-U", "payonce", "-c", query))[0].strip()
 
 
 class Case(TestCase):
@@ -143,6 +148,172 @@ class Advice(Case):
         self.assertIn("If the program skips finished work", self.err)
         self.go("for text in 'bbb': chat(text)")
         self.assertIn("needs --no-replay", self.err)
+
+
+CHAT, RESPONSES, MESSAGES = "/openai/v1/chat/completions", "/openai/v1/responses", "/anthropic/v1/messages"
+GEMINI, INTERACTIONS = "/gemini/v1beta/models/gemini-2.5-flash:generateContent", "/gemini/v1beta/interactions"
+SOL = {"model": "gpt-6.1-sol", "messages": ["a"]}
+OPUS = {"model": "claude-opus-5-5", "max_tokens": 128000, "messages": [{"role": "user", "content": "a"}]}
+CONTENTS = {"contents": [{"parts": [{"text": "a"}]}]}
+# Each request, and the members that a cap of 20000 changes in it.
+CAPPED = [
+    (MESSAGES, OPUS, {"max_tokens": 20000}),
+    (MESSAGES, OPUS | {"max_tokens": 500}, {}),
+    (MESSAGES, OPUS | {"thinking": {"type": "enabled", "budget_tokens": 19999}}, {"max_tokens": 20000}),
+    (MESSAGES, OPUS | {"thinking": {"type": "enabled", "budget_tokens": 20000}}, {}),
+    (CHAT, SOL, {"max_completion_tokens": 20000}),
+    (CHAT, SOL | {"max_completion_tokens": None}, {"max_completion_tokens": 20000}),
+    (CHAT, SOL | {"model": "gpt-4o-mini"}, {}),
+    (CHAT, SOL | {"model": "unheard-of"}, {}),
+    (CHAT, SOL | {"modalities": ["text", "audio"], "audio": {"voice": "ash"}}, {}),
+    ("/openai/v1/completions", {"model": "gpt-6.1-sol", "prompt": "a"}, {}),
+    (RESPONSES, {"model": "gpt-6.1-sol", "input": "a"}, {"max_output_tokens": 20000}),
+    (RESPONSES, {"model": "gpt-6.1-sol", "input": "a", "tools": [{"type": "image_generation"}]}, {}),
+    (GEMINI, CONTENTS, {"generationConfig": {"maxOutputTokens": 20000}}),
+    (GEMINI, CONTENTS | {"generation_config": {}}, {"generation_config": {"max_output_tokens": 20000}}),
+    (
+        GEMINI,
+        CONTENTS | {"generationConfig": {"topK": 3, "maxOutputTokens": 65536}},
+        {"generationConfig": {"topK": 3, "maxOutputTokens": 20000}},
+    ),
+    (GEMINI, CONTENTS | {"generationConfig": {"thinkingConfig": {"thinkingBudget": 24576}}}, {}),
+    (GEMINI, CONTENTS | {"generationConfig": {"responseModalities": ["AUDIO"]}}, {}),
+    (INTERACTIONS, {"model": "gemini-2.5-flash", "input": "a"}, {"generation_config": {"max_output_tokens": 20000}}),
+]
+
+
+class Cap(Case):
+    def test_ten_calls_of_each_sdk_run_at_once(self) -> None:
+        for self.name in "vercel", "anthropic", "openai":
+            vendor.reset()
+            self.crowd("node", "ten_calls.mjs", self.name, limit="5")
+            self.assertRegex(self.err, r"of 10 at once. One reserves \$(2.5|1.2)\d, since it asks for up to 128000 ")
+            self.assertRegex(self.only_command(), r"--max-spend 5 --max-output \d+ ")
+            self.paste_crowd(self.only_command(), 10)
+            self.assertLessEqual(sum(vendor.bills), 5)
+
+    def test_what_each_api_is_sent(self) -> None:
+        program = f"for path, body, _ in {CAPPED!r}: send(path, body)"
+        self.go(program, "--max-output", "20000")
+        self.assertEqual(list(map(json.loads, vendor.posts)), [body | change for _, body, change in CAPPED])
+        for more in ("--max-output", "100"), ():
+            self.go(program, *more)
+        self.assertEqual(len(vendor.posts), len(CAPPED))
+        # It is no default, and is not remembered.
+        self.go("claude('other')")
+        self.assertEqual(maximum(MESSAGES, json.loads(vendor.posts[-1])), 128000)
+
+    def test_the_other_bytes_stay(self) -> None:
+        start = r' { "messages": [{"content": "\u0000 \ud83d \"max_tokens\": 9 %s"}], "model": "claude-opus-5-5",'
+        for text in "", "x" * 20_000_000:
+            body = start % text + '\n"max_tokens" :\t%d }'
+            self.go(f"send({MESSAGES!r}, {body % 128000!r})", "--max-output", "100")
+            self.assertTrue(vendor.posts[-1].decode() == body % 100)
+
+    def test_a_refused_call_fits_under_the_advised_cap(self) -> None:
+        self.go("claude('a')", "--max-spend", "2", status=1)
+        self.assertRegex(self.err, r"needs \$2.56, since")
+        self.assertIn("--max-spend 2 --max-output 32000 ", self.only_command())
+        self.paste(self.only_command(), 1)
+        self.assertLessEqual(sum(vendor.bills), 2)
+
+    def test_no_cap_is_advised_where_it_would_not_help(self) -> None:
+        picture = [{"role": "user", "content": [{"type": "image", "source": {"type": "url", "url": "x"}}]}]
+        for self.name, more in ("open", {"messages": picture}), ("thinks", {"thinking": {"budget_tokens": 64000}}):
+            self.go(f"claude('a', **{more!r})", "--max-spend", "2", status=1)
+            self.assertNotIn("--max-output", self.err)
+            self.paste(self.only_command(), 1)
+
+    def test_a_cap_and_a_decision(self) -> None:
+        vendor.errors = [LOST]
+        self.go("first = attempt(claude, 'a'); claude('b'); assert 'gen' in first", "--max-spend", "5", status=1)
+        self.assertRegex(self.only_command(), r"--max-spend 5 --max-output \d+ --retry-parked")
+        self.paste(self.only_command(), 2)
+        self.assertLessEqual(2.56 + sum(vendor.bills), 5)
+
+    def test_each_start_names_a_cut_answer(self) -> None:
+        cut = [
+            (MESSAGES, OPUS | {"system": "long"}),
+            (CHAT, SOL | {"messages": ["long"]}),
+            (RESPONSES, {"model": "gpt-6.1-sol", "input": "long"}),
+            (GEMINI, {"contents": [{"parts": [{"text": "long"}]}]}),
+        ]
+        program = f"""for path, body in {cut!r}: print(send(path, body))
+claude('short'); claude('long', 50); claude('long', thinking={{'budget_tokens': 1024}})"""
+        first = self.go(program, "--max-output", "100")
+        for more in (), ("--replay-only",), ("--max-output", "100"):
+            self.assertEqual(self.go(program, *more), first)
+            self.assertIn("--max-output has cut 4 answers at up to 100 tokens", self.err)
+            self.assertRegex(self.only_command(), r"--redo (\d+,){3}\d+ --")
+        self.assertEqual(len(vendor.posts), 7)
+        self.paste(self.only_command(), 4)
+        self.assertEqual(json.loads(vendor.posts[7])["max_tokens"], 200)
+
+    def test_a_cut_stream_is_named_too(self) -> None:
+        body = json.dumps(OPUS | {"system": "long", "stream": True})
+        script = 'curl -sS "$ANTHROPIC_BASE_URL/v1/messages" -H "x-api-key: $ANTHROPIC_API_KEY" -d "$0"'
+        self.err = finish_both(self.start("sh", "-c", script, body, more=("--max-output", "100")))[1]
+        self.assertIn("has cut 1 answer at", self.err)
+
+    def test_a_resend_has_the_same_bytes(self) -> None:
+        """A claim of a marked task ignores the cap of a later start."""
+        self.go("claude('a')", "--max-output", "100")
+        self.go("pass", "--max-output", "200")
+        self.assertEqual(
+            sql(f"""SELECT encode(payonce.with_terms('W t', t.id, t.job_id, m), 'escape')
+                FROM payonce.run r JOIN payonce.generation_task t USING (job_id), unnest('{{t,f}}'::bool[]) m
+                WHERE r.name = '{self.name}'""").splitlines(),
+            ["W;100; t", "W;200; t"],
+        )
+
+    def test_bad_values(self) -> None:
+        for value in "15", "many", "-1":
+            self.go("pass", "--max-output", value, status=2)
+        err = finish_both(site.payonce("run", "x", "--max-output", "99", "--", "true", PAYONCE_GATEWAY=vendor.url), 2)[
+            1
+        ]
+        self.assertIn("--max-output needs --real-money", err)
+
+
+class Stored(Case):
+    def at_risk(self, first: str, lost: str) -> float:
+        """What the lost second turn has reserved.  The first turn's id is in `earlier`."""
+        vendor.errors = [None, LOST]
+        self.go(f"earlier = {first}; {lost}", "--max-spend", "50", status=1)
+        return float(re.search(r"\$([\d.]+) at risk", self.err.splitlines()[-1])[1])
+
+    def test_a_thread_is_bounded_by_its_earlier_response(self) -> None:
+        follow = "claude('b', 2000, thread={'type': 'continue', 'previous_message_id': %s})"
+        # 10 tokens of input, 1,000 from the cache and 50,000 of output, at $8 for a million.
+        self.assertAlmostEqual(self.at_risk("claude('a', 50000)", follow % "earlier"), 0.408 + 0.04, delta=0.01)
+        search = [{"type": "web_search_20250305", "name": "web_search"}]
+        for self.name, first, name in (
+            ("unknown", "claude('brief')", "'msg_elsewhere'"),
+            ("uncounted", "claude('uncounted', 99)", "earlier"),
+            ("tools", f"claude('brief', 99, tools={search})", "earlier"),
+            ("unknown_tools", follow % "'msg_elsewhere'", "earlier"),
+        ):
+            self.assertGreater(self.at_risk(first, follow % name), 4, self.name)
+
+    def test_each_turn_of_a_chain_is_firm(self) -> None:
+        self.go("""thread = {'type': 'create'}
+for n in range(10): thread = {'type': 'continue', 'previous_message_id': claude(f'brief {n}', 99, thread=thread)}""")
+        self.assertEqual(
+            sql(f"""SELECT DISTINCT t.cost_source FROM payonce.run r JOIN payonce.generation_task t USING (job_id)
+                WHERE r.name = '{self.name}'"""),
+            "firm",
+        )
+
+    def test_a_response_is_bounded_by_its_earlier_one(self) -> None:
+        ask = f"send({RESPONSES!r}, dict(model='gpt-6.1-sol', input='a', max_output_tokens=1000, %s))['id']"
+        self.assertLess(self.at_risk(ask % "", ask % "previous_response_id=earlier"), 0.02)
+        other_run = self.go(f"print({ask % ''})").strip()
+        for self.name, more in (
+            ("conversation", "conversation='conv_1', previous_response_id=earlier"),
+            ("search", "tools=[{'type': 'web_search'}], previous_response_id=earlier"),
+            ("other_run", f"previous_response_id={other_run!r}"),
+        ):
+            self.assertGreater(self.at_risk(ask % "", ask % more), 2, self.name)
 
 
 class Keys(Case):

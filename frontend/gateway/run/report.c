@@ -185,7 +185,7 @@ read_query(const char *url, bool is_put, struct buf *out)
 				    "begin", "killed", "paths", "price",
 				    "replay", "park", "changed", "whole",
 				    "signatures", "vendors", "clock", "zone",
-				    "directory", "failed", NULL };
+				    "directory", "failed", "max_output", NULL };
 	const char *const *names = is_put ? changes : reads;
 	SCOPED_TEXT char *copy = mem_strdup(url);
 

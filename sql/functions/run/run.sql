@@ -512,6 +512,13 @@ BEGIN
 		SELECT u.status, u.response INTO status, response
 		  FROM payonce.run_upload u
 		 WHERE u.key = run_admit.key AND payonce.run_upload_holds(u);
+		-- A caller gets a response a moment before the row does, and stored_tokens() needs it.
+		IF p_words <> '{}' AND p_waited_ms < 2000 AND EXISTS (
+		    SELECT FROM payonce.call_object o JOIN payonce.generation_task t ON t.id = o.task_id
+		     WHERE o.id = ANY (p_words)
+		       AND (t.job_id = v_job AND t.status = 'RUNNING' AND t.result IS NULL) IS TRUE) THEN
+			RAISE lock_not_available;
+		END IF;
 		PERFORM payonce.add_up_run_spend(v_job);
 		IF payonce.run_is_signed(r) OR r.times IS NOT NULL THEN
 			PERFORM payonce.run_refuse_near_miss(a, v_run, r, v_unsigned)

@@ -286,6 +286,8 @@ BEGIN
 	ELSIF o->>'zone' !~ '^-?[0-9]{1,5}(,[0-9]{1,12},-?[0-9]{1,5})?$' THEN
 		RAISE 'zone must be the seconds east of UTC, such as 3600'
 		    USING ERRCODE = 'invalid_parameter_value';
+	ELSIF o->>'max_output' !~ '^[1-9][0-9]{1,8}$' THEN
+		RAISE 'max_output must be a number of tokens' USING ERRCODE = 'invalid_parameter_value';
 	ELSIF o->>'paths' <> 'all' THEN
 		RAISE 'paths must be all' USING ERRCODE = 'invalid_parameter_value';
 	ELSIF o->>'price' !~ '^([^ =/]*/[^ =]*=[0-9]{1,12}([.][0-9]{1,12})?( |$))+$' THEN
@@ -306,6 +308,7 @@ BEGIN
 	       buys_changed = a.buys_changed OR o ? 'changed',
 	       ended_whole = a.ended_whole OR o ? 'whole',
 	       zone = coalesce(string_to_array(o->>'zone', ',')::bigint[], a.zone),
+	       max_output = coalesce((o->>'max_output')::int, a.max_output),
 	       directory = coalesce(o->>'directory', a.directory),
 	       has_failed = a.has_failed IS TRUE OR o ? 'failed',
 	       replay = coalesce(o->>'replay', a.replay),
@@ -342,6 +345,12 @@ BEGIN
 	END IF;
 	IF o ? 'limit' THEN
 		PERFORM payonce.run_limit(p_run, nullif(o->>'limit', 'none')::numeric);
+	END IF;
+	-- Calls that the limit has deferred may fit under the cap.
+	IF o ? 'max_output' THEN
+		PERFORM payonce.lock_budgets();
+		PERFORM payonce.wake_tasks('payonce run',
+		    jsonb_populate_record(NULL::payonce.budget, jsonb_build_object('job_id', v_job)));
 	END IF;
 	PERFORM payonce.run_inherit(v_attempt) WHERE o ? 'begin';
 	-- Each start without --ignore-clock has bought a chain of responses of its own.

@@ -605,6 +605,7 @@ BEGIN
 		    'without_result', payonce.run_without_result(v_job, v_run, p_attempt),
 		    'partial', payonce.run_partial(v_job, p_attempt),
 		    'limits', payonce.run_limit_reports(v_job, p_attempt),
+		    'cut', payonce.run_cut(v_job, p_attempt),
 		    'waited', payonce.run_waited(v_job, p_attempt),
 		    'rebuy_limit', payonce.run_rebuy_limit(v_job, p_attempt),
 		    'replayed_refusals', payonce.run_replayed_refusals(v_job, p_attempt),

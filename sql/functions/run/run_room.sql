@@ -27,6 +27,8 @@ BEGIN
 		WHEN v_amount = (SELECT a.estimate FROM payonce.run_attempt a
 		    WHERE a.job_id = t.job_id ORDER BY a.began_at DESC LIMIT 1) THEN 'estimate'
 		WHEN t.cost_source LIKE 'open%' THEN 'open'
+		WHEN v_tokens > (SELECT c.max_output FROM payonce.call_terms c WHERE c.task_id = t.id)
+		    THEN 'capped'
 		WHEN v_tokens IS NOT NULL THEN 'tokens'
 		ELSE 'price' END);
 END $$;
