@@ -23,7 +23,8 @@ FULL_TESTS += tests/runs/t_rerun_progress.py
 CI_TESTS += tests/runs/t_advice_short.sh
 FULL_TESTS += tests/runs/t_advice.py
 CI_TESTS += tests/runs/t_replayed_objects.py
-CI_TESTS += tests/runs/t_small_limit.py
+CI_TESTS += tests/runs/t_small_limit_short.sh
+FULL_TESTS += tests/runs/t_small_limit.py
 FULL_TESTS += tests/runs/t_queued_jobs.py tests/runs/t_request_bytes.py
 
 EXTRA_DIST += \
@@ -63,6 +64,7 @@ EXTRA_DIST += \
 	tests/runs/t_reruns.py \
 	tests/runs/t_sdks.py \
 	tests/runs/t_small_limit.py \
+	tests/runs/t_small_limit_short.sh \
 	tests/runs/ten_calls.mjs \
 	tests/runs/t_refusal_advice.py \
 	tests/runs/t_tutorial.py \
