@@ -133,6 +133,7 @@ extern const char	sql_run_list[];
 extern const char	sql_schema_stamp[];
 extern const char	sql_search_tasks[];
 extern const char	sql_selection_cancel[];
+extern const char	sql_selection_amounts[];
 extern const char	sql_selection_check[];
 extern const char	sql_selection_list[];
 extern const char	sql_show_attempts[];
@@ -157,6 +158,7 @@ extern const char	sql_token_totals[];
 extern const char	sql_trace_spans[];
 extern const char	sql_trial_budgets[];
 extern const char	sql_trial_task[];
+extern const char	sql_unbilled_list[];
 extern const char	sql_watch_tasks[];
 
 #endif

@@ -89,6 +89,8 @@ const struct verb verbs[] = {
 	    "requeue     resubmits; pays twice if the first was billed\n"
 	    "failed      ends it as failed\n"
 	    "succeeded   accepts the saved result, or --result\n"
+	    "correct     sets the --cost of an attempt that was given up or "
+	    "requeued\n"
 	    "unadopt     takes back an id that was entered for the wrong task\n"
 	    "FILTER      --kind K, --provider P, --reason R, --since 2h or a "
 	    "time:\n            lists the matching tasks, and asks\n" },

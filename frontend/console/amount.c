@@ -1,6 +1,6 @@
 /*
  * amount.c - an amount that a person enters: its field, the confirmation of an
- * unusual one, and its correction.
+ * unusual one, and the amounts that can be corrected.
  */
 #include "common/choice.h"
 #include "common/num.h"
@@ -8,10 +8,9 @@
 #include "common/text.h"
 #include "frontend/console/console.h"
 #include "frontend/lib/report/entered.h"
+#include "sql/queries.h"
 
-static const char	entered_sql[] =
-    "SELECT task_id, attempt, cost, currency FROM payonce.entered_cost WHERE "
-    "task_id = $1 AND attempt = coalesce($2, attempt) ORDER BY attempt";
+constexpr int UNBILLED_SHOWN = 100;
 
 /* False: the form has no valid amount. */
 static bool
@@ -34,9 +33,10 @@ amount_field(struct page *p, const char *ids, bool is_required)
 {
 	struct entered_total e;
 
-	html_put(p, "<label>What was billed%s<input name=\"cost\" value=\"%s\" "
-	    "inputmode=\"decimal\" maxlength=\"40\" placeholder=\"0.03\"%s>"
-	    "</label>", text_if(!is_required, " for each, if you know it"),
+	html_put(p, "<label>What was billed for each%s<input name=\"cost\" "
+	    "value=\"%s\" inputmode=\"decimal\" maxlength=\"40\" "
+	    "placeholder=\"0.03\"%s></label>",
+	    text_if(!is_required, ", if you know it"),
 	    html_field(p, "cost"), text_if(is_required, " required"));
 	if (!read_total(p, ids, &e) || e.warning[0] == '\0')
 		return;
@@ -56,21 +56,33 @@ amount_is_agreed(struct page *p, const char *ids)
 	    text_is_same(html_field(p, "total"), e.total);
 }
 
+static void
+put_cost(struct page *p, const PGresult *res, int row)
+{
+	if (db_text(res, row, "cost") == NULL)
+		html_put(p, "an unknown amount");
+	else
+		html_money(p, db_text(res, row, "cost"),
+		    db_text(res, row, "currency"));
+}
+
 void
 amount_buttons(struct page *p, const char *task)
 {
-	SCOPED_ROWS PGresult *res = html_query(p, entered_sql, 2,
-	    (const char *[]){ task, NULL });
+	SCOPED_ROWS PGresult *res = html_query(p, "SELECT attempt, cost, "
+	    "currency, is_entered FROM payonce.correctable_cost WHERE "
+	    "task_id = $1 ORDER BY attempt", 1, &task);
 
 	for (int i = 0; i < PQntuples(res); i++) {
 		const char *attempt = db_text(res, i, "attempt");
+		const bool is_entered = db_bool(res, i, "is_entered");
 
 		html_form(p, "/confirm");
 		html_put(p, "<input type=\"hidden\" name=\"id\" "
 		    "value=\"%s.%s\">", task, attempt);
-		html_put(p, "<p class=\"buttons\">A person entered ");
-		html_money(p, db_text(res, i, "cost"),
-		    db_text(res, i, "currency"));
+		html_put(p, "<p class=\"buttons\">%s ", is_entered ?
+		    "A person entered" : "Without a bill, the books have");
+		put_cost(p, res, i);
 		html_put(p, " for attempt %s. <button name=\"action\" value=\""
 		    "correct\">Correct the amount</button></p></form>",
 		    attempt);
@@ -78,20 +90,72 @@ amount_buttons(struct page *p, const char *task)
 }
 
 bool
-amount_present(struct page *p, const struct shown *t)
+amount_present(struct page *p, const struct selection *s)
 {
-	SCOPED_ROWS PGresult *res = html_query(p, entered_sql, 2,
-	    (const char *[]){ t->id, t->attempt });
-	const bool is_found = PQntuples(res) > 0;
+	SCOPED_ROWS PGresult *res = html_query(p, sql_selection_amounts, 2,
+	    (const char *[]){ buf_text(&s->ids), buf_text(&s->attempts) });
+	bool has_any = false;
 
-	html_put(p, "<p class=\"big\">Attempt %s of <a href=\"/task/%s\">#%s"
-	    "</a> has ", t->attempt, t->id, t->id);
-	if (is_found)
-		html_money(p, db_text(res, 0, "cost"),
-		    db_text(res, 0, "currency"));
-	else
-		html_put(p, "no entered amount");
-	html_put(p, " in the books</p><input type=\"hidden\" name=\"id\" value="
-	    "\"%s.%s\">", t->id, t->attempt);
-	return is_found;
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *id = db_text(res, i, "id");
+		const char *attempt = db_text(res, i, "attempt");
+
+		html_put(p, "<p class=\"%s\">Attempt %s of <a href=\"/task/%s\""
+		    ">#%s</a> has ", text_if(s->count == 1, "big"), attempt, id,
+		    id);
+		if (!db_bool(res, i, "is_correctable")) {
+			html_put(p, "no amount to correct</p>");
+			continue;
+		}
+		put_cost(p, res, i);
+		html_put(p, " in the books</p><input type=\"hidden\" "
+		    "name=\"id\" value=\"%s.%s\">", id, attempt);
+		has_any = true;
+	}
+	return has_any;
+}
+
+static void
+put_unbilled(struct page *p, const PGresult *res, int row)
+{
+	const char *id = db_text(res, row, "id");
+
+	html_put(p, "<tr><td class=\"time\">");
+	selection_checkbox(p, res, row, false);
+	html_put(p, "<a href=\"/task/%s\">#%s</a>, attempt %s</td><td>%s</td>"
+	    "<td>%s</td><td>%s</td><td class=\"time\">%s</td>", id, id,
+	    db_text(res, row, "attempt"),
+	    folder_label(&p->console->reader, db_text(res, row, "kind")),
+	    db_text(res, row, "model"), db_text(res, row, "customer"),
+	    db_text(res, row, "day"));
+	html_money_cell(p, res, row, "cost", "counts as");
+	html_put(p, "</tr>");
+}
+
+void
+amount_list_unbilled(struct page *p, const char *since, const char *until)
+{
+	SCOPED_ROWS PGresult *res = html_query(p, sql_unbilled_list, 7,
+	    (const char *[7]){ [5] = since, until });
+	const int count = PQntuples(res);
+
+	if (count == 0)
+		return;
+	html_put(p, "<h2>Lost requests without a bill</h2>");
+	html_form(p, "/confirm");
+	html_put(p, "<div class=\"stack money\"><table><thead><tr><th>Task</th>"
+	    "<th>Kind</th><th>Model</th><th>Customer</th><th>Sent (UTC)</th>"
+	    "<th class=\"n\">Counts as</th></tr></thead><tbody>");
+	for (int i = 0; i < count && i < UNBILLED_SHOWN; i++)
+		put_unbilled(p, res, i);
+	html_put(p, "</tbody></table></div>");
+	if (count > UNBILLED_SHOWN)
+		html_put(p, "<p class=\"dim\">These are the %d largest of %d."
+		    "</p>", UNBILLED_SHOWN, count);
+	if (!p->account->is_reader)
+		html_put(p, "<p class=\"buttons\"><button name=\"action\" "
+		    "value=\"correct\">Correct the ticked amounts</button>"
+		    "<button type=\"button\" class=\"scripted\" data-tick="
+		    "\"all\">Select all</button></p>");
+	html_put(p, "</form>");
 }

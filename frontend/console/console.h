@@ -176,10 +176,13 @@ void	 selection_checkbox(struct page *, const PGresult *, int row,
 void	 amount_field(struct page *, const char *ids, bool is_required);
 /* False: the form has an unusual amount, whose total is not confirmed. */
 bool	 amount_is_agreed(struct page *, const char *ids);
-/* On a task's page, each entered amount with its button. */
+/* On a task's page, each amount that can be corrected, with its button. */
 void	 amount_buttons(struct page *, const char *task);
-/* In a correction's form, the amount that it replaces; false: there is none. */
-bool	 amount_present(struct page *, const struct shown *);
+/* In a correction's form, the amounts that it replaces; false: it has none. */
+bool	 amount_present(struct page *, const struct selection *);
+/* The form for the attempts of these days that are left without a bill. */
+void	 amount_list_unbilled(struct page *, const char *since,
+	    const char *until);
 
 /* bulk.c: parts of a form for /tasks; a NULL label leaves its button out */
 void	 bulk_checkbox(struct page *, const PGresult *, int row);

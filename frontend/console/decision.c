@@ -58,7 +58,7 @@ is_taking_back(const struct action *a)
 	return strcmp(a->name, "unadopt") == 0;
 }
 
-/* Whether it is about one task, which need not be parked. */
+/* Whether it is about tasks that need not be parked. */
 static bool
 is_undoing(const struct action *a)
 {
@@ -188,7 +188,7 @@ put_correction(struct page *p, const struct action *a,
 	html_put(p, "<section class=\"card\">");
 	html_form(p, "/decide");
 	if (is_correction(a))
-		is_found = amount_present(p, &s->tasks[0]);
+		is_found = amount_present(p, s);
 	else
 		is_found = unadopt_present(p, &s->tasks[0]);
 	if (is_found)
@@ -300,8 +300,11 @@ decide_all(struct page *p, const struct action *a, const struct selection *s,
 	for (size_t i = 0; i < s->count; i++)
 		n[decide(p, a, &s->tasks[i])]++;
 	html_put(p, "</ul>");
-	html_outcome(p, is_correction(a) ? "corrected" : "decided", n[DECIDED],
-	    n[REPEATED], n[REFUSED]);
+	if (is_correction(a))
+		html_put(p, "<p class=\"big\">%d amount%s corrected</p>",
+		    n[DECIDED], plural_s(n[DECIDED]));
+	else
+		html_outcome(p, "decided", n[DECIDED], n[REPEATED], n[REFUSED]);
 	if (n[DECIDED] > 0 && html_field(p, "cost") != NULL)
 		put_booked(p, s);
 	if (n[DECIDED] > 0 && is_taking_back(a))

@@ -269,6 +269,7 @@ money_show(struct page *p, const struct spend *s, bool is_valid)
 		    "includes requests in flight. Subtract its last column, "
 		    "<code>reserved</code>, to get Spent as shown here.</p>");
 		estimates(p, s);
+		amount_list_unbilled(p, s->since, s->until);
 	} else
 		html_put(p, "<p role=\"alert\">%s</p>", s->error);
 	html_end(p);

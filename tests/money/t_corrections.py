@@ -101,7 +101,7 @@ def savepoint():
     try:
         yield
     finally:
-        db.execute("ROLLBACK TO s")
+        db.execute("ROLLBACK TO s; RELEASE s")
 
 
 class Request:

@@ -3,6 +3,7 @@
 The tests act as a supervisor, as in t_corrections.py.
 """
 
+import itertools
 import json
 import unittest
 
@@ -41,6 +42,20 @@ def deny(request, key="ours"):
 
 def state(request):
     return request["status"], request["remote_request_id"], request["payonce.task_cause(t)"]
+
+
+def refuses(case, request, message, **more):
+    with savepoint():
+        case.assertRaisesRegex(Refused, message, resolve, request, "correct", cost=1, **more)
+
+
+def receipt(task, **members):
+    db.rows("SELECT * FROM payonce.apply_receipts('a', %s)", json.dumps([{"id": task} | members]))
+
+
+def books():
+    sums = "ARRAY[sum(spent), sum(estimated), sum(at_risk)]"
+    return db.rows(f"SELECT {sums} AS v FROM payonce.spend_part")[0]["v"]
 
 
 def heartbeat():
@@ -221,9 +236,143 @@ class Amounts(Case):
 
     def test_the_vendors_bill_is_not_corrected(self):
         adopted = adopt(Request(ESTIMATE).lose(), "right", cost=300).bill(0.04)
-        for request in adopted, Request(ESTIMATE).bill(0.04), Request(ESTIMATE).lose():
-            with savepoint():
-                self.assertRaisesRegex(Refused, "no amount that a person", resolve, request, "correct", cost=1)
+        for request in adopted, Request(ESTIMATE).bill(0.04):
+            refuses(self, request, "the provider has billed it")
+
+
+class Unbilled(Case):
+    """Each lost request has reserved all of a customer's limit."""
+
+    def setUp(self):
+        super().setUp()
+        limit(20, customer="*")
+        self.lost = Request(unbounded(0.07, most=31), "ada").lose(trace_id="trace")
+        self.id = self.lost.lease["id"]
+
+    def give_up(self):
+        resolve(self.lost, "failed")
+
+    def requeue(self):
+        resolve(self.lost, "requeue", force=True)
+        db.execute("SELECT payonce.cancel(%s)", self.id)
+
+    def decide_in_advance(self):
+        db.execute("UPDATE payonce.kind SET resend_by = 'bob', resend_below = 100, resend_per_day = 100")
+        db.execute("SELECT payonce.resend_lost()")
+        self.assertEqual(self.lost["status"], "PENDING")
+        db.execute("SELECT payonce.cancel(%s)", self.id)
+
+    def lose_the_requeue(self):
+        receipt(self.id, attempt=2, cost=0, **{"class": "result", "result": "{}"})
+        self.assertEqual(db.execute("SELECT action FROM payonce.past_attempt"), "receipt")
+
+    def after_each_decision(self, check):
+        for decide in self.give_up, self.requeue, self.decide_in_advance, self.lose_the_requeue:
+            with self.subTest(decide.__name__), savepoint():
+                decide()
+                self.assertEqual(self.lost.counts(), 20)
+                check()
+
+    def test_limits_and_reports_follow(self):
+        def check():
+            self.assertFalse(Request(firm(1), "ada").is_sent)
+            for cost in 0, 0, 20, 0.07, 0.07:
+                resolve(self.lost, "correct", cost=cost)
+                self.assertEqual(books(), [cost, 0, 0])
+            self.assertEqual(db.execute("SELECT array_agg(booked::float) FROM payonce.cost_correction"), "{20,0,20}")
+            self.assertTrue(Request(firm(19), "ada").is_sent)
+
+        self.after_each_decision(check)
+
+    def test_a_bill_replaces_the_amount(self):
+        def reconcile():
+            db.rows("SELECT payonce.reconcile('{p}', %s, 'ann')", json.dumps([{"id": "trace", "amount": 0.09}]))
+
+        def late_receipt():
+            receipt(self.id, attempt=1, cost=0.09, **{"class": "result", "result": "{}"})
+
+        def check():
+            for bill, entered in itertools.product((reconcile, late_receipt), (0, 0.07)):
+                with savepoint():
+                    resolve(self.lost, "correct", cost=entered)
+                    bill()
+                    self.assertEqual(books(), [0.09, 0, 0], bill.__name__)
+                    refuses(self, self.lost, "the provider has billed it", attempt=1)
+
+        self.after_each_decision(check)
+
+    def test_a_receipt_without_a_bill_leaves_the_amount(self):
+        def check():
+            resolve(self.lost, "correct", cost=0.07)
+            receipt(self.id, attempt=1, request_id="late", **{"class": "submitted"})
+            self.assertEqual(books(), [0.07, 0, 0])
+
+        self.after_each_decision(check)
+
+    def test_a_late_refusal_replaces_the_amount(self):
+        self.lose_the_requeue()
+        resolve(self.lost, "correct", cost=0.07)
+        receipt(self.id, attempt=1, **{"class": "throttled"})
+        self.assertEqual(books(), [0, 0, 0])
+        refuses(self, self.lost, "no amount to correct", attempt=1)
+
+    def test_an_open_request_keeps_its_reservation(self):
+        refuses(self, self.lost, "until it is resolved")
+        refuses(self, adopt(self.lost), "still open")
+        again = Request(firm(2)).lose().requeue()
+        write(again.mark | again.lease | {"estimate": 2})
+        refuses(self, again, "still open", attempt=2)
+        resolve(again, "correct", cost=0.5)
+        self.assertEqual([self.lost.counts(), again.counts()], [20, 2.5])
+        refuses(self, Request(ESTIMATE).bill(None), "given up or requeued")
+
+    def test_an_open_vendor_batch_is_still_to_bill_it(self):
+        def bill(part):
+            db.execute("SELECT payonce.bill_past_rows(b, %s) FROM payonce.vendor_batch b", part)
+            return self.lost.counts()
+
+        self.lose_the_requeue()
+        db.execute("UPDATE payonce.past_attempt SET own_id = 'batch-1'")
+        db.execute(
+            """INSERT INTO payonce.vendor_batch (carrier, kind, own_id, tasks, is_open)
+            VALUES (payonce.enqueue('clip', '{}'), 'clip', 'batch', ARRAY[%s::bigint], true)""",
+            self.id,
+        )
+        refuses(self, self.lost, "still open")
+        db.execute("UPDATE payonce.vendor_batch SET is_open = false")
+        resolve(self.lost, "correct", cost=0.07)
+        self.assertEqual([bill({"lines": []}), bill({"lines": [{"n": 1, "cost": 0.09}]})], [0.07, 0.09])
+
+    def test_a_row_that_was_given_up_with_its_vendor_batch(self):
+        line = {"status": "FAILED", "reason": "resolved"}
+        db.execute("SELECT payonce.end_rows_alike('a', ARRAY[%s::bigint], %s, 'bob')", self.id, line)
+        for cost in 3, 0.07:
+            resolve(self.lost, "correct", cost=cost)
+            self.assertEqual(books(), [cost, 0, 0])
+
+    def test_a_reconciled_day_keeps_the_vendors_sum(self):
+        self.give_up()
+        db.execute("UPDATE payonce.past_attempt SET superseded_at = now() - interval '1 second'")
+        bill = {"day": self.lost["(now() AT TIME ZONE 'UTC')::date"], "amount": 0.05}
+        db.rows("SELECT payonce.reconcile('{p}', %s, 'ann')", json.dumps([bill]))
+        for cost in 0.07, 0.06:
+            resolve(self.lost, "correct", cost=cost)
+            self.assertEqual(books(), [0.05, 0, 0])
+
+    def test_an_entered_amount_goes_before_the_unbilled_ones(self):
+        twice = Request(ESTIMATE).lose().requeue()
+        write(twice.mark | twice.lease)
+        resolve(twice.lose(), "failed")
+        refuses(self, twice, "0.03 for attempt 1, 0.03 for attempt 2")
+        resolve(twice, "correct", cost=2, attempt=2)
+        resolve(twice, "correct", cost=1)
+        self.assertEqual(twice.counts(), 1.03)
+
+    def test_an_attempt_without_a_price_gets_one(self):
+        unpriced = Request({}).lose()
+        resolve(unpriced, "failed")
+        resolve(unpriced, "correct", cost=1)
+        self.assertEqual((unpriced.counts(), db.execute("SELECT sum(unpriced) FROM payonce.spend")), (1, "0"))
 
 
 class UnlistedModels(Case):

@@ -25,6 +25,9 @@ struct parked_filter {
 /* parked_find() returns them: 0, or an exit code after saying why not. */
 int	 parked_find(struct cli *, const struct parked_filter *,
 	    PGresult **ret);
+/* The same for the attempts that a decision has left without a bill. */
+int	 parked_find_unbilled(struct cli *, const struct parked_filter *,
+	    PGresult **);
 /* parked_table() prints count rows and the money that hangs on them. */
 int	 parked_table(struct cli *, const PGresult *, int row, int count);
 

@@ -28,11 +28,13 @@ static const char	stake_sql[] =
     "payonce.is_carrier(provider) AND (id = ANY ($1::bigint[]) OR "
     "payonce.carrier_of(t) = ANY ($1)) GROUP BY currency ORDER BY currency";
 
-int
-parked_find(struct cli *cli, const struct parked_filter *f, PGresult **ret)
+/* The statement takes the filter and the job; further parameters are NULL. */
+static int
+find(struct cli *cli, const char *sql, int nparams,
+    const struct parked_filter *f, PGresult **ret)
 {
-	const char	*params[] = { f->kind, f->provider, f->reason,
-		    f->since, NULL };
+	const char	*params[7] = { f->kind, f->provider, f->reason,
+		    f->since };
 	PGresult	*res;
 	struct when	 since;
 	const char	*state;
@@ -42,7 +44,7 @@ parked_find(struct cli *cli, const struct parked_filter *f, PGresult **ret)
 		return cli_usage(cli, "--since %s: %s", f->since, since.error);
 	if (opts_job(cli, &params[4]) != 0)
 		return EXIT_CODE_FAILED;
-	res = db_try(cli, sql_parked_list, 5, params);
+	res = db_try(cli, sql, nparams, params);
 	if (PQresultStatus(res) == PGRES_TUPLES_OK) {
 		*ret = res;
 		return 0;
@@ -57,6 +59,19 @@ parked_find(struct cli *cli, const struct parked_filter *f, PGresult **ret)
 		db_explain(cli, res);
 	PQclear(res);
 	return rc;
+}
+
+int
+parked_find(struct cli *cli, const struct parked_filter *f, PGresult **ret)
+{
+	return find(cli, sql_parked_list, 5, f, ret);
+}
+
+int
+parked_find_unbilled(struct cli *cli, const struct parked_filter *f,
+    PGresult **ret)
+{
+	return find(cli, sql_unbilled_list, 7, f, ret);
 }
 
 /* The ids of some rows as PostgreSQL reads an array; the caller frees. */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/process/exitcodes.h"
@@ -33,6 +34,7 @@ struct decision {
 	const char	*cost;
 	const char	*currency;
 	const char	*attempt;
+	const PGresult	*listed;	/* a filter's attempts, row by id */
 	bool		 is_forced;
 	bool		 is_yes;
 	bool		 is_if_absent;
@@ -223,6 +225,27 @@ say_taken_back(struct cli *cli, const char *id)
 	    db_text(res, 0, "ids"));
 }
 
+/* One correction sets one attempt, so this also names the task's others. */
+static void
+say_corrected(struct cli *cli, const char *id, const struct decision *d)
+{
+	(void)printf("the entered amount of task %s%s%s %s %s\n", id,
+	    text_if(d->attempt != NULL, ", attempt "), text_or(d->attempt, ""),
+	    d->is_trial ? "would be" : "is now", d->cost);
+	if (d->is_trial || d->listed != NULL)
+		return;
+
+	SCOPED_ROWS PGresult *res = db_query(cli, "SELECT attempt FROM "
+	    "payonce.correctable_cost WHERE task_id = $1 AND NOT is_entered "
+	    "ORDER BY 1", 1, &id);
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *attempt = db_text(res, i, "attempt");
+
+		(void)printf("its attempt %s has no bill either; --attempt %s "
+		    "corrects that one\n", attempt, attempt);
+	}
+}
+
 /* True when it is decided; else *ret_answer says why not (struct refusal). */
 static bool
 decide(struct cli *cli, const char *id, const struct decision *d,
@@ -246,8 +269,7 @@ decide(struct cli *cli, const char *id, const struct decision *d,
 	else if (is_taking_back(d) && !d->is_trial)
 		say_taken_back(cli, id);
 	else if (is_correction(d))
-		(void)printf("the entered amount of task %s %s %s\n", id,
-		    d->is_trial ? "would be" : "is now", d->cost);
+		say_corrected(cli, id, d);
 	else
 		(void)printf("task %s %s %s%s%s%s%s%s\n", id, d->is_trial ?
 		    "would be" : "is", words_status(db_text(res, 0,
@@ -274,9 +296,14 @@ decide_all(struct cli *cli, const char *const *ids, int n,
 		cli_fail(cli, NULL, "out of memory");
 		return EXIT_CODE_FAILED;
 	}
-	for (i = 0; i < n && PQstatus(cli->db) == CONNECTION_OK; i++)
-		if (!decide(cli, ids[i], d, &refused[count].answer))
+	for (i = 0; i < n && PQstatus(cli->db) == CONNECTION_OK; i++) {
+		struct decision one = *d;
+
+		if (d->listed != NULL)
+			one.attempt = db_text(d->listed, i, "attempt");
+		if (!decide(cli, ids[i], &one, &refused[count].answer))
 			refused[count++].id = ids[i];
+	}
 	if (PQstatus(cli->db) != CONNECTION_OK)
 		db_explain(cli, NULL);
 	else if (count > 0 && n > 1)
@@ -547,6 +574,68 @@ out:
 	return rc;
 }
 
+static int
+print_unbilled(struct cli *cli, const PGresult *res)
+{
+	struct table *t = table_new();
+
+	table_column(t, "ID", COLUMN_RIGHT);
+	table_column(t, "ATTEMPT", COLUMN_RIGHT);
+	table_column(t, "KIND", 0);
+	table_column(t, "MODEL", COLUMN_SHRINK);
+	table_column(t, "REASON", COLUMN_SHRINK);
+	table_column(t, "SENT", 0);
+	table_column(t, "COUNTS AS", COLUMN_RIGHT);
+	for (int i = 0; i < PQntuples(res); i++) {
+		char money[64];
+
+		words_money(db_text(res, i, "cost"),
+		    db_text(res, i, "currency"), money, sizeof(money));
+		table_cell(t, COLOUR_BOLD, db_text(res, i, "id"));
+		table_cell(t, COLOUR_NONE, db_text(res, i, "attempt"));
+		table_cell(t, COLOUR_NONE,
+		    folder_label(cli, db_text(res, i, "kind")));
+		table_cell(t, COLOUR_NONE, db_text(res, i, "model"));
+		table_cell(t, COLOUR_NONE, db_text(res, i, "reason"));
+		table_cell(t, COLOUR_NONE, db_text(res, i, "sent"));
+		table_cell(t, COLOUR_NONE, money);
+	}
+
+	const int rc = table_print(t, cli, stdout);
+	table_free(&t);
+	return rc;
+}
+
+/* A filter leaves entered amounts alone, so a repeat finds nothing to do. */
+static int
+correct_filtered(struct cli *cli, const struct parked_filter *f,
+    struct decision *d)
+{
+	SCOPED_ROWS PGresult *res = NULL;
+	int rc = parked_find_unbilled(cli, f, &res);
+
+	if (rc != 0)
+		return rc;
+
+	const int n = PQntuples(res);
+	if (n == 0) {
+		cli_fail(cli, "to change an entered amount, give its task's id",
+		    "no such attempt was given up or requeued without a bill");
+		return EXIT_CODE_FAILED;
+	}
+	if (!cli->is_json && print_unbilled(cli, res) != 0)
+		return EXIT_CODE_FAILED;
+
+	const char **ids = mem_array((size_t)n, sizeof(*ids));
+	for (int i = 0; i < n; i++)
+		ids[i] = db_text(res, i, "id");
+	d->listed = res;
+	rc = confirm_and_decide(cli, ids, n, d, true);
+	d->listed = NULL;
+	mem_free(ids);
+	return rc;
+}
+
 int
 cmd_resolve(struct cli *cli, int argc, char **argv)
 {
@@ -594,12 +683,17 @@ cmd_resolve(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli, has_filter ? "give ids or filters, not "
 		    "both" : "which tasks? Give "
 		    "their ids, or --kind, --provider, --reason or --since");
-	if (has_filter && (is_correction(&d) || is_taking_back(&d)))
+	if (has_filter && d.attempt != NULL)
+		return cli_usage(cli, "--attempt takes the ids of tasks, since "
+		    "a filter finds every attempt");
+	if (has_filter && is_taking_back(&d))
 		return cli_usage(cli, "%s takes the ids of tasks, since a "
 		    "filter finds only parked ones", d.action);
 	if ((rc = db_open(cli)) != 0)
 		return rc;
-	if (has_filter)
+	if (has_filter && is_correction(&d))
+		rc = correct_filtered(cli, &f, &d);
+	else if (has_filter)
 		rc = resolve_filtered(cli, &f, &d);
 	else
 		rc = confirm_and_decide(cli, (const char **)(uintptr_t)argv, n,

@@ -3,16 +3,38 @@
 -- The books and the average price follow a corrected amount by their triggers.  What was
 -- derived from the wrong one and then stored is undone here.
 
--- The attempts whose amount is still the one that was entered with a decision.
-CREATE OR REPLACE VIEW payonce.entered_cost AS
+-- The attempts whose amount a person can set: those that still have an entered one, and those that
+-- were left without a bill when their task was decided about or went on.  An open or parked request
+-- keeps its reservation, and so does a row that its vendor batch is still to bill (lost_rows.sql).
+--   cost         what it counts as; spent is the same without what is at risk
+--   decision_id  the row of past_attempt that has the entered amount, or will have it.  A row that
+--                was given up with its vendor batch has none yet
+CREATE OR REPLACE VIEW payonce.correctable_cost AS
 SELECT a.task_id, a.attempt, a.past_id, a.provider, a.model, a.request_id,
-    (a.at AT TIME ZONE 'UTC')::date AS day, a.spent AS cost, a.currency,
-    e.superseded_at AS entered_at
-  FROM payonce.attempt_cost a, LATERAL (
-	SELECT p.superseded_at FROM payonce.past_attempt p
-	 WHERE p.task_id = a.task_id AND p.attempt = a.attempt AND p.cost_entered = a.spent
-	 ORDER BY p.id LIMIT 1) e
- WHERE a.is_billed;
+    (a.at AT TIME ZONE 'UTC')::date AS day, a.spent + a.at_risk AS cost, a.currency,
+    coalesce(d.superseded_at, t.finished_at) AS decided_at, a.is_billed AS is_entered, a.spent,
+    d.id AS decision_id, d.reason, a.kind, a.customer, a.job_id, a.at
+  FROM payonce.attempt_cost a
+  JOIN payonce.generation_task t ON t.id = a.task_id
+  LEFT JOIN LATERAL (
+	SELECT p.id, p.action, p.reason, p.own_id, p.superseded_at FROM payonce.past_attempt p
+	 WHERE p.task_id = a.task_id AND p.attempt = a.attempt AND CASE
+		WHEN a.is_billed THEN p.cost_entered = a.spent
+		WHEN a.past_id IS NULL THEN p.action IN ('failed', 'succeeded')
+		ELSE p.id = a.past_id END
+	 ORDER BY p.id LIMIT 1) d ON true
+ WHERE CASE
+	WHEN a.is_billed THEN d.id IS NOT NULL
+	WHEN a.past_id IS NULL THEN t.finished_at IS NOT NULL AND t.reason = 'resolved'
+	WHEN d.action = 'requeue' THEN true
+	ELSE NOT EXISTS (SELECT FROM payonce.vendor_batch b
+	    WHERE b.is_open AND starts_with(d.own_id, b.own_id || '-')) END;
+
+-- The attempts whose amount is still one that a person has entered.
+CREATE OR REPLACE VIEW payonce.entered_cost AS
+SELECT c.task_id, c.attempt, c.past_id, c.provider, c.model, c.request_id, c.day, c.cost,
+    c.currency, c.decided_at AS entered_at
+  FROM payonce.correctable_cost c WHERE c.is_entered;
 
 -- A day's dearest bill is a maximum, which a negative row cannot lower.  The day's other tasks
 -- are looked for near this one.
@@ -82,15 +104,15 @@ END $$;
 
 -- If reconcile() has since booked the vendor's sum of that day, it has already made up for the
 -- wrong amount e.  That sum must stay, so the day's difference takes back the change.
-CREATE OR REPLACE FUNCTION payonce.keep_reconciled_sum(e payonce.entered_cost, p_cost numeric,
+CREATE OR REPLACE FUNCTION payonce.keep_reconciled_sum(e payonce.correctable_cost, p_cost numeric,
     p_currency text) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
 	v_currency	text := coalesce(e.currency, 'USD');
-	v_change	numeric := -e.cost;
+	v_change	numeric := -coalesce(e.spent, 0);
 BEGIN
 	IF coalesce(p_currency, 'USD') = v_currency THEN
-		v_change := p_cost - e.cost;
+		v_change := v_change + p_cost;
 	END IF;
 	INSERT INTO payonce.spend_day (day, kind, provider, model, currency,
 	    attempts, billed, unpriced, spent, estimated)
@@ -99,13 +121,13 @@ BEGIN
 	 WHERE (c.day, c.currency) = (e.day, v_currency)
 	   AND e.provider = ANY (c.provider || c.providers)
 	   AND (c.model IS NULL OR c.model = e.model)
-	   AND c.task_id IS NULL AND c.at >= e.entered_at
+	   AND c.task_id IS NULL AND c.at >= e.decided_at
 	 LIMIT 1;
 END $$;
 
--- Replaces the entered amount e of the locked task v.  The commit wakes what waits for a budget.
+-- Enters p_cost for the attempt e of the locked task v.  The commit wakes what waits for a budget.
 CREATE OR REPLACE FUNCTION payonce.correct_entered_cost(v payonce.generation_task,
-    e payonce.entered_cost, p_cost numeric, p_currency text, p_actor text) RETURNS void
+    e payonce.correctable_cost, p_cost numeric, p_currency text, p_actor text) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
 	v_average	numeric;
@@ -122,14 +144,16 @@ BEGIN
 	UPDATE payonce.past_attempt p SET cost_actual = p_cost, currency = p_currency
 	 WHERE p.id = e.past_id;
 	UPDATE payonce.past_attempt p SET cost_entered = p_cost
-	 WHERE p.task_id = v.id AND p.attempt = e.attempt AND p.cost_entered = e.cost;
+	 WHERE p.task_id = v.id AND p.attempt = e.attempt
+	   AND (p.id = e.decision_id OR (e.is_entered AND p.cost_entered = e.cost));
 	INSERT INTO payonce.cost_correction (actor, source, provider, model, day, task_id,
 	    request_id, currency, booked, billed)
 	VALUES (p_actor, 'resolve', e.provider, e.model, e.day, v.id,
 	    e.request_id, coalesce(p_currency, 'USD'), e.cost, p_cost);
 	PERFORM payonce.keep_reconciled_sum(e, p_cost, p_currency);
 	PERFORM payonce.add_up_spend();
-	IF p_cost >= e.cost THEN
+	-- Nothing is learned from a reservation.
+	IF NOT e.is_entered OR p_cost >= e.cost THEN
 		RETURN;
 	END IF;
 
@@ -142,6 +166,6 @@ BEGIN
 	PERFORM payonce.unlearn_dearest(v, e.day, e.cost);
 	IF v_dearest = e.cost
 	    OR v_average > (SELECT p.price FROM payonce.price_of(v.kind, v.model) p) THEN
-		PERFORM payonce.unlearn_estimates(v, e.entered_at, ARRAY[v_average, e.cost]);
+		PERFORM payonce.unlearn_estimates(v, e.decided_at, ARRAY[v_average, e.cost]);
 	END IF;
 END $$;

@@ -246,56 +246,98 @@ BEGIN
 	  WHERE b.carrier = p_id AND CASE WHEN b.is_open THEN payonce.may_gather() END;
 END $$;
 
--- The entered amount of a task that a correction is about.
-CREATE OR REPLACE FUNCTION payonce.resolve_find_entered(p_id bigint, p_attempt int)
-RETURNS payonce.entered_cost LANGUAGE plpgsql AS $$
-DECLARE
-	v_all	payonce.entered_cost[] := ARRAY(SELECT e FROM payonce.entered_cost e
-		    WHERE e.task_id = p_id AND e.attempt = coalesce(p_attempt, e.attempt)
-		    ORDER BY e.attempt);
+-- Says why the task v has no amount to correct, for p_attempt or else for any attempt.
+CREATE OR REPLACE FUNCTION payonce.why_uncorrectable(v payonce.generation_task, p_attempt int)
+RETURNS text LANGUAGE plpgsql AS $$
 BEGIN
-	IF cardinality(v_all) = 0 THEN
-		RAISE EXCEPTION 'payonce: task % has no amount that a person has entered%',
-		    p_id, coalesce(' for attempt ' || p_attempt, '')
+	RETURN (SELECT CASE
+	    WHEN bool_or(NOT a.is_billed AND a.past_id IS NULL AND a.status = 'OUTCOME_UNKNOWN')
+		THEN 'a parked request keeps its reservation until it is resolved'
+	    WHEN bool_or(NOT a.is_billed AND a.status NOT IN ('SUCCEEDED', 'FAILED', 'CANCELED'))
+		THEN 'its request is still open, and keeps its reservation'
+	    WHEN bool_or(a.is_billed) THEN 'the provider has billed it'
+	    ELSE 'it has no request that was given up or requeued' END
+	  FROM payonce.attempt_cost a
+	 WHERE a.task_id = v.id AND a.attempt = coalesce(p_attempt, a.attempt));
+END $$;
+
+-- Returns the attempt of the task v that a correction is about.  Unless p_attempt names it, that is
+-- the one with an entered amount, or else the one without a bill.
+CREATE OR REPLACE FUNCTION payonce.corrected_attempt(v payonce.generation_task, p_attempt int)
+RETURNS int LANGUAGE plpgsql AS $$
+DECLARE
+	c	record;
+BEGIN
+	SELECT min(e.attempt) AS first, max(e.attempt) AS last,
+	    string_agg(format('%s for attempt %s', coalesce(e.cost::text, 'an unknown one'), e.attempt),
+		', ' ORDER BY e.attempt) AS amounts INTO c
+	  FROM payonce.correctable_cost e
+	 WHERE e.task_id = v.id AND e.attempt = coalesce(p_attempt, e.attempt)
+	 GROUP BY e.is_entered ORDER BY e.is_entered DESC LIMIT 1;
+	IF NOT FOUND THEN
+		RAISE EXCEPTION 'payonce: task % has no amount to correct%: %', v.id,
+		    coalesce(' for attempt ' || p_attempt, ''), payonce.why_uncorrectable(v, p_attempt)
 		    USING ERRCODE = 'object_not_in_prerequisite_state',
 		    HINT = '`payonce reconcile` records the amounts of a provider''s bill';
 	END IF;
-	IF cardinality(v_all) > 1 THEN
-		RAISE EXCEPTION 'payonce: task % has several entered amounts: %', p_id,
-		    (SELECT string_agg(format('%s for attempt %s', e.cost, e.attempt), ', ')
-		       FROM unnest(v_all) e)
+	IF c.first <> c.last THEN
+		RAISE EXCEPTION 'payonce: task % has several amounts: %', v.id, c.amounts
 		    USING ERRCODE = 'object_not_in_prerequisite_state',
 		    HINT = 'add --attempt N (in SQL: attempt => N)';
 	END IF;
-	RETURN v_all[1];
+	RETURN c.first;
 END $$;
 
--- Corrects an entered amount, whatever the task's status, which it returns.
+-- Gives a row that was given up with its vendor batch a record of that decision, and returns its id.
+CREATE OR REPLACE FUNCTION payonce.keep_row_decision(v payonce.generation_task) RETURNS bigint
+LANGUAGE plpgsql AS $$
+DECLARE
+	v_id	bigint;
+BEGIN
+	v.status := 'OUTCOME_UNKNOWN';
+	v.reason := 'batch_parked';
+	PERFORM payonce.keep_attempt(v, 'failed', v.decided_by, v.detail);
+	UPDATE payonce.past_attempt p SET superseded_at = v.finished_at
+	 WHERE p.task_id = v.id AND p.attempt = v.attempt AND p.action = 'failed' RETURNING p.id INTO v_id;
+	RETURN v_id;
+END $$;
+
+-- Sets the amount of an attempt in correctable_cost, and returns the task's status, which stays.
 CREATE OR REPLACE FUNCTION payonce.resolve_correct(p_id bigint, p_attempt int, p_actor text,
     p_note text, p_cost numeric, p_currency text) RETURNS payonce.task_status
 LANGUAGE plpgsql AS $$
 DECLARE
-	v	payonce.generation_task;
-	e	payonce.entered_cost;
+	v		payonce.generation_task;
+	e		payonce.correctable_cost;
+	v_currency	text;
 BEGIN
 	IF p_cost IS NULL THEN
 		RAISE EXCEPTION 'payonce: correct needs the amount that was billed'
 		    USING ERRCODE = 'invalid_parameter_value',
 		    HINT = 'add --cost AMOUNT (in SQL: cost => ...)';
 	END IF;
-	SELECT t.* INTO v FROM payonce.generation_task t WHERE t.id = p_id FOR NO KEY UPDATE;
-	e := payonce.resolve_find_entered(p_id, p_attempt);
-	p_currency := coalesce(p_currency, e.currency);
-	IF (p_cost, p_currency) IS NOT DISTINCT FROM (e.cost, e.currency) THEN
-		RETURN v.status;
+	v := payonce.lock_task(p_id);
+	IF v.id IS NULL THEN
+		RAISE EXCEPTION 'payonce: there is no task %', coalesce(p_id::text, 'NULL')
+		    USING ERRCODE = 'no_data_found';
 	END IF;
-	PERFORM set_config('payonce.evidence', 'resolve', true);
-	PERFORM payonce.correct_entered_cost(v, e, p_cost, p_currency, p_actor);
-	PERFORM set_config('payonce.evidence', '', true);
-	-- home_decisions.sql shows what follows the first "; " as the note, also for old events.
-	PERFORM payonce.add_event(v.id, e.attempt, v.status, 'cost_corrected',
-	    format('%s %s instead of %s for attempt %s; %s', p_cost, coalesce(p_currency, 'USD'),
-		e.cost, e.attempt, p_note), NULL, p_actor);
+	p_attempt := payonce.corrected_attempt(v, p_attempt);
+	-- After lost commits, two requests can have one attempt's number.
+	FOR e IN SELECT * FROM payonce.correctable_cost c WHERE c.task_id = p_id AND c.attempt = p_attempt
+	LOOP
+		v_currency := coalesce(p_currency, e.currency);
+		CONTINUE WHEN e.is_entered AND (p_cost, v_currency) IS NOT DISTINCT FROM (e.cost, e.currency);
+		IF e.decision_id IS NULL THEN
+			e.decision_id := payonce.keep_row_decision(v);
+		END IF;
+		PERFORM set_config('payonce.evidence', 'resolve', true);
+		PERFORM payonce.correct_entered_cost(v, e, p_cost, v_currency, p_actor);
+		PERFORM set_config('payonce.evidence', '', true);
+		-- home_decisions.sql shows what follows the first "; " as the note, also for old events.
+		PERFORM payonce.add_event(v.id, e.attempt, v.status, 'cost_corrected',
+		    format('%s %s instead of %s for attempt %s; %s', p_cost, coalesce(v_currency, 'USD'),
+			coalesce(e.cost::text, 'an unknown amount'), e.attempt, p_note), NULL, p_actor);
+	END LOOP;
 	RETURN v.status;
 END $$;
 
@@ -307,7 +349,7 @@ END $$;
 --               may still run (send_until)
 --   succeeded   result: a person has it
 --   failed      nobody wants it any more
---   correct     cost: replaces the one of an earlier decision, and changes nothing else
+--   correct     cost: sets that of a decided attempt without a bill, and changes nothing else
 --   unadopt     takes back a request id that was entered (unadopt.sql)
 -- force: although it may still run, or another task has that request id.
 -- attempt: the one that the person saw, so that a repeated requeue buys nothing.

@@ -56,7 +56,7 @@ async function wrongAmount() {
 	await fill("note", "a slip");
 	await fill("cost", "0.03");
 	await enter();
-	assert.match(await text(), /1 task corrected/);
+	assert.match(await text(), /1 amount corrected/);
 	assert.equal(estimate(), "0.03");
 	await reaches(waiting, "SUCCEEDED");
 	assert.equal(sql("SELECT actor, booked, billed FROM payonce.cost_correction"), "ann|300|0.03");
@@ -148,12 +148,39 @@ async function openForm(task) {
 	assert.equal(column(task, "decided_by, detail"), "ann|from the dashboard");
 }
 
+// The task has three attempts, none of which has a bill.
+async function severalAmounts(task) {
+	const amounts = () => sql(`SELECT string_agg(trim_scale(spent) || '+' || trim_scale(at_risk), ' ' ORDER BY attempt)
+	    FROM payonce.attempt_cost WHERE task_id = ${task}`);
+	await visit("/money");
+	for (const attempt of [1, 3])
+		await page.click(`[name=id][value="${task}.${attempt}"]`, false);
+	await picture("unbilled");
+	await page.click("button[value=correct]");
+	assert.match(await text(), /Attempt 1 of #\d+ has \$0\.03 in the books\s+Attempt 3 of/);
+	await fill("note", "from the dashboard");
+	await fill("cost", "1");
+	await enter();
+	assert.match(await text(), /Nothing was decided.*book \$2\.00 for 1 task/s);
+	await picture("several");
+	await fill("cost", "0.02");
+	await enter();
+	assert.match(await text(), /2 amounts corrected/);
+	assert.equal(amounts(), "0.02+0 0+0.03 0.02+0");
+	await visit(`/task/${task}`);
+	assert.match(await text(), /entered \$0\.02 for attempt 1.*Without a bill, the books have \$0\.03 for attempt 2/s);
+	for (const attempt of [1, 3])
+		assert.match(payonce("resolve", task, "correct", "--attempt", attempt, "--cost", "0.03", "--actor", "ann", "--note", "x"),
+		    /its attempt 2 has no bill either/);
+}
+
 try {
 	await wrongAmount();
 	await otherAccount();
 	const task = await wrongIds();
 	await lostAgain(task);
 	await openForm(task);
+	await severalAmounts(task);
 	assert.deepEqual(page.complaints, []);
 } finally {
 	await page.close();

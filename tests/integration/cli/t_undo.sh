@@ -62,7 +62,20 @@ for _ in 1 2; do
 done
 is 'the corrections' "$(sql "SELECT count(*) FROM payonce.cost_correction WHERE actor = 'bob'")" 3
 ask resolve 1 correct --cost 0 --actor bob --note x 2>"$top/said"
-said 'task 1 has no amount that a person has entered'
+said 'task 1 has no amount to correct: the provider has billed it'
+
+# A filter finds the attempts that have no bill, and leaves entered amounts alone.
+unbilled() { sql 'SELECT count(*) FROM payonce.correctable_cost WHERE NOT is_entered'; }
+before=$(unbilled)
+at_terminal no --kind image correct --cost 0.02
+said 'COUNTS AS'
+ask resolve --kind image --since 1h correct --cost 0.02 --actor bob --note x --dry-run >/dev/null
+is 'the unbilled attempts after a no and a dry run' "$(unbilled)" "$before"
+at_terminal yes --kind image --since 1h correct --cost 0.03
+is 'the corrected attempts' "$(grep -c ', attempt . is now 0.03' "$top/said")" "$before"
+is 'the unbilled attempts' "$(unbilled)" 0
+at_terminal yes --kind image correct --cost 0.02
+said 'no such attempt was given up or requeued without a bill'
 bill_agrees
 login=$other
 in_browser unadopt.mjs

@@ -143,6 +143,7 @@ DECLARE
 			    WHEN t.submit_started_at IS NULL
 				THEN t.status <> 'CANCELED' AND NOT payonce.has_failed_unsent(t)
 			    ELSE (t.remote_request_id <> r.request_id) IS NOT TRUE END;
+	v_replaces	boolean;	-- whether its bill replaces an entered amount
 BEGIN
 	IF NOT v_is_on_row AND NOT EXISTS (SELECT FROM payonce.past_attempt p
 	    WHERE p.task_id = t.id AND p.attempt = r.attempt) THEN
@@ -153,14 +154,18 @@ BEGIN
 	IF r.class NOT IN ('submitted', 'result') THEN
 		RETURN;
 	END IF;
+	v_replaces := r.cost IS NOT NULL AND EXISTS (SELECT FROM payonce.entered_cost e
+	    WHERE e.task_id = t.id AND e.attempt = r.attempt);
 	UPDATE payonce.past_attempt p
 	   SET remote_request_id = coalesce(p.remote_request_id, r.request_id),
-	       cost_actual = coalesce(p.cost_actual, r.cost), currency = coalesce(p.currency, r.currency),
+	       cost_actual = CASE WHEN v_replaces THEN r.cost ELSE coalesce(p.cost_actual, r.cost) END,
+	       currency = CASE WHEN v_replaces THEN coalesce(r.currency, p.currency)
+		ELSE coalesce(p.currency, r.currency) END,
 	       result = coalesce(p.result, payonce.safe_jsonb(r.result))
 	 WHERE p.task_id = t.id AND p.attempt = r.attempt;
 	-- If a person has ended the task, its row is the one that counts.
 	IF v_is_on_row AND t.decided_by IS NOT NULL AND r.cost IS NOT NULL
-	    AND num_nonnulls(t.remote_request_id, t.cost_actual) = 0 THEN
+	    AND (v_replaces OR num_nonnulls(t.remote_request_id, t.cost_actual) = 0) THEN
 		t.cost_actual := r.cost;
 		t.currency := coalesce(r.currency, t.currency);
 		PERFORM payonce.move_task(t, NULL, NULL, p_host);
@@ -172,10 +177,10 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.count_as_free(p_host text, p_task bigint, p_attempt int)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE payonce.past_attempt p SET cost_actual = 0
+	UPDATE payonce.past_attempt p SET cost_actual = 0, cost_entered = NULL
 	 WHERE p.task_id = p_task AND p.attempt = p_attempt
-	   AND (p.action = 'receipt'
-	   AND num_nonnulls(p.cost_actual, p.remote_request_id, p.result, p.idempotency_key) = 0) IS TRUE
+	   AND (p.action = 'receipt' AND nullif(p.cost_actual, p.cost_entered) IS NULL
+	   AND num_nonnulls(p.remote_request_id, p.result, p.idempotency_key) = 0) IS TRUE
 	   AND EXISTS (SELECT FROM payonce.task_event e WHERE e.task_id = p_task
 		AND e.attempt = p_attempt AND e.reason = 'marked' AND e.host = p_host);
 END $$;

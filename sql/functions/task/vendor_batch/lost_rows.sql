@@ -56,14 +56,15 @@ BEGIN
 	   SET followed = NULL, is_open = c.status <> 'CANCELED' WHERE v.carrier = c.id;
 END $$;
 
--- Returns the attempts of b's rows that are at risk because receipts have shown a later attempt.
+-- Returns the attempts of b's rows that have no bill because receipts have shown a later attempt.
 CREATE OR REPLACE FUNCTION payonce.past_rows_of(b payonce.vendor_batch)
 RETURNS TABLE (past_id bigint, id bigint, attempt int, n bigint)
 LANGUAGE sql STABLE AS $$
 	SELECT p.id, p.task_id, p.attempt, a.n
 	  FROM unnest(b.tasks) WITH ORDINALITY a(id, n),
 	       LATERAL (SELECT * FROM payonce.past_attempt o WHERE o.task_id = a.id OFFSET 0) p
-	 WHERE p.action = 'receipt' AND p.cost_actual IS NULL AND p.own_id = b.own_id || '-' || a.n
+	 WHERE p.action = 'receipt' AND nullif(p.cost_actual, p.cost_entered) IS NULL
+	   AND p.own_id = b.own_id || '-' || a.n
 $$;
 
 -- Records what those attempts have cost, by a part of b's results as apply_lines() takes it.
@@ -80,9 +81,9 @@ BEGIN
 	SELECT jsonb_object_agg(l->>'n', l) INTO v_lines FROM jsonb_array_elements(p_part->'lines') l;
 	UPDATE payonce.past_attempt p
 	   SET cost_actual = CASE
-		WHEN x.line IS NULL AND p_part ? 'rest' THEN 0
+		WHEN x.line IS NULL AND p_part ? 'rest' THEN coalesce(p.cost_actual, 0)
 		WHEN x.line->>'status' IN ('PENDING', 'CANCELED') THEN 0
-		ELSE (x.line->>'cost')::numeric END,
+		ELSE coalesce((x.line->>'cost')::numeric, p.cost_actual) END,
 	       currency = coalesce(x.line->>'currency', p.currency)
 	  FROM payonce.past_rows_of(b) r, LATERAL (SELECT v_lines->r.n::text) x(line)
 	 WHERE p.id = r.past_id;
