@@ -1,7 +1,7 @@
 /*
  * api_customer.c - the argument of the operations below /customers: the name
- * in the path, and what sql/functions/api/api_limit.sql needs of the
- * configuration.
+ * in the path, the month in the query, and what sql/functions/api/api_limit.sql
+ * needs of the configuration.
  */
 #include <string.h>
 
@@ -19,7 +19,7 @@ put_name(struct buf *out, const char *url)
 	const char *segment = url + strlen("/payonce/v1/customers/");
 	size_t len;
 	SCOPED_TEXT char *name = codec_decode_percent(segment,
-	    strcspn(segment, "/"), &len);
+	    strcspn(segment, "/?"), &len);
 
 	if (name == NULL)
 		return PO_ENOMEM;
@@ -51,6 +51,19 @@ put_request(struct buf *out, struct call *c)
 	return rc;
 }
 
+const char *
+api_customer_month(const struct call *c)
+{
+	static const char start[] = "?month=";
+	const char *query = strchr(c->url, '?');
+
+	if (query == NULL || strncmp(query, start, strlen(start)) != 0)
+		return NULL;
+	if (evhttp_request_get_command(c->caller.request) != EVHTTP_REQ_GET)
+		return NULL;
+	return query + strlen(start);
+}
+
 int
 api_customer_read(struct call *c)
 {
@@ -63,6 +76,7 @@ api_customer_read(struct call *c)
 
 	if (rc != 0)
 		return rc;
+	jout_optional(out, "month", api_customer_month(c));
 	if (c->rights != NULL)
 		jout_optional(out, "max_limit", c->rights->max_limit);
 	if (evhttp_request_get_command(c->caller.request) == EVHTTP_REQ_PUT &&

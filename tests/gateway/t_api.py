@@ -421,6 +421,59 @@ class Limits(TestCase):
         api("/customers/kim", None, 403, "guest")
         self.assertEqual(limits("guest", "guest"), [("month", 3, 3)])
 
+    def test_a_months_spending(self):
+        def spending(month, client="plans", customer="mia"):
+            rows = api(f"/customers/{customer}?month={month}", client=client)["spending"]
+            return {row.pop("kind"): row for row in rows}
+
+        def paid(row):
+            return row["billed"], row["estimated"], row["reserved"], row["at_risk"], row["attempts"]
+
+        def lose():
+            lost = FOX | {"input": {"prompt": "a fox", "mock": {"submit": "drop_after_read"}}}
+            job = api(api("/jobs", {"customer": "mia", "steps": {"a": lost}}, 201)["url"] + "?wait=100")
+            return job["url"], job["tasks"][0]["id"], job["at_risk"]
+
+        def amounts(url):
+            job = api(url)
+            return job["spent"], job["estimated"], job["at_risk"]
+
+        bill = api(api("/tasks", FOX | {"customer": "mia"}, 201)["url"] + "?wait=100")["cost_actual"]
+        (url, given_up, estimate), (_, parked, at_risk) = lose(), lose()
+        self.assertGreater(min(bill, estimate, at_risk), 0)
+        v.sql(f"SELECT payonce.resolve({given_up}, 'failed', 'ann', 'lost')")
+        self.assertEqual(amounts(url), (estimate, estimate, 0))
+        v.script(CHAT)
+        headers = {"authorization": "Bearer " + KEYS["app"], "x-payonce-customer": "mia", "x-payonce-kind": "chat"}
+        self.assertEqual(gateway.call("/v1/chat/completions", {"model": "own"}, headers).status, 200)
+        v.wait(lambda: v.sql("SELECT count(finished_at) FROM payonce.generation_task WHERE customer = 'mia'") == "3")
+        month = v.sql(
+            f"SELECT to_char(marked_at AT TIME ZONE 'UTC', 'YYYY-MM') FROM payonce.parked WHERE id = {parked}"
+        )
+        self.assertEqual(paid(spending(month)["picture"]), (bill, estimate, 0, at_risk, 3))
+        self.assertEqual((spending(month)["chat"]["attempts"], spending(month)["chat"]["unpriced"]), (1, 1))
+        report = v.run(
+            v.PAYONCE, "-c", v.CONF, "cost", "--customer", "mia", "--kind", "picture", "--month", month, "--json"
+        )
+        self.assertAlmostEqual(float(json.loads(report.splitlines()[0])["spent"]), bill + estimate)
+        v.sql(f"SELECT payonce.resolve({given_up}, 'correct', 'ann', 'seen', cost => 2)")
+        self.assertEqual(amounts(url), (2, 0, 0))
+        self.assertEqual(paid(spending(month)["picture"]), (bill + 2, 0, 0, at_risk, 3))
+        v.sql(f"SELECT payonce.resolve({parked}, 'failed', 'ann', 'lost')")
+
+        v.sql("""INSERT INTO payonce.spend_day (day, kind, provider, customer, attempts, billed, unpriced, spent, estimated)
+            SELECT d, k, 'p', 'acme', 1, 1, 0, 1, 0 FROM unnest('{picture,retired}'::text[]) k,
+                unnest('{2024-01-31,2024-02-01,2024-02-29,2024-03-01}'::date[]) d""")
+        self.assertEqual(list(spending("2024-02", customer="acme")), ["picture", "retired"])
+        self.assertEqual([paid(row) for row in spending("2024-02", "shop", "acme").values()], [(2, 0, 0, 0, 2)])
+        self.assertEqual(spending("2024-02"), {})
+        self.assertNotIn("spending", api("/customers/mia", client="plans"))
+        for client in "app", "shop":
+            api(f"/customers/mia?month={month}", None, 403, client)
+        for query in "month=", "month=2027-13", "month=2027-1", "month=0000-01", "month=2027-01&a=b", "day=1", "":
+            api(f"/customers/mia?{query}", None, 400, "plans")
+        api(f"/customers/mia?month={month}", None, 400, "plans", "DELETE")
+
     def test_an_estimate_warns(self):
         def warnings(order, customer="lee", **headers):
             return api("/estimate", order | {"customer": customer}, **headers).get("warnings")

@@ -85,6 +85,19 @@ class Reads(testcase.TestCase):
         plan = json.loads(self.old.db.execute(f"EXPLAIN (FORMAT JSON) {aged_service.LEFT}"))[0]["Plan"]
         self.assertLess(plan["Total Cost"], float(self.old.db.execute("SHOW jit_above_cost")) / 20)
 
+    def test_a_customers_month(self):
+        """Last month is whole in the longer history, so no other day may be read there."""
+        query = """SELECT payonce.api_spending(NULL, 'customer7',
+            to_char(payonce.period_start('month') - 1, 'YYYY-MM'))"""
+        self.old.db.execute("VACUUM (INDEX_CLEANUP ON) payonce.spend_day")
+        (first, _) = json.loads(self.old.db.execute(query))
+        self.assertIn(first["attempts"], range(28, 63))
+        read = count(self.old, lambda service: service.db.execute(query))
+        lost = 31 * TASKS // 200 + 1
+        self.assertLessEqual(read["spend_day"], 2 * 31, read)
+        self.assertLessEqual(read["past_attempt"], lost, read)
+        self.assertLessEqual(read["generation_task"], lost + 10, read)
+
     def test_reports(self):
         """They show the limits of all runs and the total of all lost attempts, so they may read those."""
 

@@ -104,6 +104,7 @@ class Limits(TestCase):
             customer = application.call("set_customer_limit", "Zoë/1", {"amount": amount})
             self.assertEqual((customer["customer"], customer["limits"][0]["left"]), ("Zoë/1", amount))
             self.assertEqual(application.call("get_customer", "Zoë/1"), customer)
+            self.assertEqual(application.call("get_customer", "Zoë/1", month="2027-01"), customer | {"spending": []})
             self.assertEqual(application.failure("set_customer_limit", "ann", {"amount": 101}).status, 403)
 
 

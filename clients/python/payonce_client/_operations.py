@@ -143,9 +143,10 @@ class Operations(Client, Generic[F]):
         headers = {"idempotency-key": str(uuid.uuid4())}
         return self._change(Call("POST", f"/jobs/{segment(id)}/retry", headers=headers))
 
-    async def get_customer(self, name: str) -> api.Customer:
-        """Reads a customer's limits, and what each has left."""
-        return cast(api.Customer, await self._send(Call("GET", f"/customers/{segment(name)}")))
+    async def get_customer(self, name: str, *, month: str | None = None) -> api.Customer:
+        """Reads a customer's limits and what each has left, and with a month such as "2027-01" also the spending."""
+        call = Call("GET", f"/customers/{segment(name)}", query={"month": month})
+        return cast(api.Customer, await self._send(call))
 
     async def set_customer_limit(self, name: str, limit: api.NewLimit) -> api.Customer:
         """Sets a customer's limit, up to the client's max_limit. It is sent once: a repeat can undo a newer one."""

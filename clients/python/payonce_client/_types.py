@@ -26,6 +26,7 @@ __all__ = [
     "NewTask",
     "Reference",
     "RemainingTask",
+    "Spending",
     "Step",
     "Task",
     "TaskEvent",
@@ -116,8 +117,10 @@ class Job(TypedDict):
     url: str
     status: Literal["RUNNING", "SUCCEEDED", "FAILED", "CANCELED", "OUTCOME_UNKNOWN"]
     warnings: NotRequired[list[str]]
-    # Both amounts include replaced steps. They are None if the tasks have several currencies.
+    # The amounts include replaced steps. They are None if the tasks have several currencies.
     spent: float | None
+    # The part of spent that has no bill.
+    estimated: float | None
     # What lost responses may have cost.
     at_risk: float | None
     currency: str | None
@@ -132,6 +135,7 @@ class JobResult(TypedDict):
     status: Literal["RUNNING", "SUCCEEDED", "FAILED", "CANCELED", "OUTCOME_UNKNOWN"]
     warnings: NotRequired[list[str]]
     spent: float | None
+    estimated: float | None
     at_risk: float | None
     currency: str | None
     tasks: list[Task]
@@ -208,9 +212,29 @@ class Limit(TypedDict):
     turns_at: str | None
 
 
+class Spending(TypedDict):
+    """None of the four amounts includes another."""
+
+    kind: str
+    currency: str
+    # What vendors have billed, or an operator has entered.
+    billed: float
+    # For requests that have ended without a bill, including those that were given up.
+    estimated: float
+    # For requests in flight.
+    reserved: float
+    # What lost responses may have cost.
+    at_risk: float
+    attempts: int
+    # The attempts that are in no amount, because their price is unknown.
+    unpriced: int
+
+
 class Customer(TypedDict):
     customer: str
     limits: list[Limit]
+    # Only with a month.
+    spending: NotRequired[list[Spending]]
 
 
 class Decision(TypedDict):

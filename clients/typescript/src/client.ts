@@ -176,9 +176,10 @@ export class Payonce {
     }
   }
 
-  /** Reads a customer's limits, and what each has left. */
-  async getCustomer(name: string, { signal }: api.CallOptions = {}): Promise<api.Customer> {
-    return this.#transport.json({ method: "GET", path: `/customers/${segment(name)}`, repeat: "limited", signal });
+  /** Reads a customer's limits, and what each has left. With a month, it also reads their spending. */
+  async getCustomer(name: string, { month, signal }: api.CustomerOptions = {}): Promise<api.Customer> {
+    const path = `/customers/${segment(name)}`;
+    return this.#transport.json({ method: "GET", path, repeat: "limited", query: { month }, signal });
   }
 
   /** Sets a customer's limit, up to the client's `max_limit`. It is sent once, since a repeat can undo a newer limit. */

@@ -84,8 +84,10 @@ export interface Job {
   url: string;
   status: "RUNNING" | "SUCCEEDED" | "FAILED" | "CANCELED" | "OUTCOME_UNKNOWN";
   warnings?: string[];
-  /** Both amounts include replaced steps. They are null if the tasks have several currencies. */
+  /** The amounts include replaced steps. They are null if the tasks have several currencies. */
   spent: number | null;
+  /** The part of `spent` that has no bill. */
+  estimated: number | null;
   /** What lost responses may have cost. */
   at_risk: number | null;
   currency: string | null;
@@ -161,9 +163,28 @@ export interface Limit {
   turns_at: string | null;
 }
 
+/** None of the four amounts includes another. */
+export interface Spending {
+  kind: string;
+  currency: string;
+  /** What vendors have billed, or an operator has entered. */
+  billed: number;
+  /** For requests that have ended without a bill, including those that were given up. */
+  estimated: number;
+  /** For requests in flight. */
+  reserved: number;
+  /** What lost responses may have cost. */
+  at_risk: number;
+  attempts: number;
+  /** The attempts that are in no amount, because their price is unknown. */
+  unpriced: number;
+}
+
 export interface Customer {
   customer: string;
   limits: Limit[];
+  /** Only with a month. */
+  spending?: Spending[];
 }
 
 export type Decision = {
@@ -281,6 +302,11 @@ export interface JobOptions extends CallOptions {
 
 export interface EstimateOptions extends CallOptions {
   key?: string;
+}
+
+export interface CustomerOptions extends CallOptions {
+  /** A month in UTC, such as `2027-01`. */
+  month?: string;
 }
 
 export interface ListOptions extends CallOptions {

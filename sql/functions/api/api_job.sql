@@ -38,6 +38,8 @@ BEGIN
 		-- Zero would say that a request without a price was free.
 		'spent', CASE WHEN m.currencies < 2 AND (m.unpriced = 0 OR m.spent <> 0)
 		    THEN coalesce(m.spent, 0) END,
+		'estimated', CASE WHEN m.currencies < 2 AND (m.unpriced = 0 OR m.spent <> 0)
+		    THEN coalesce(m.estimated, 0) END,
 		'at_risk', CASE WHEN m.currencies < 2 AND (m.unpriced_risks = 0 OR m.at_risk <> 0)
 		    THEN coalesce(m.at_risk, 0) END) END
 	      FROM unnest(p_ids) WITH ORDINALITY j(id, n),
@@ -48,6 +50,7 @@ BEGIN
 			    ARRAY(SELECT o.id FROM payonce.api_own_tasks(c, j.id) o(id))) OFFSET 0) l(ids),
 			   payonce.effective_statuses_of(l.ids) t) s,
 		   LATERAL (SELECT sum(a.spent) AS spent, count(*) - count(a.spent) AS unpriced,
+			sum(a.estimated) AS estimated,
 			sum(a.at_risk) AS at_risk, count(*) - count(a.at_risk) AS unpriced_risks,
 			min(a.currency) AS currency, count(DISTINCT a.currency) AS currencies
 		      FROM payonce.attempt_cost a

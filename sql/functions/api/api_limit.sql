@@ -1,7 +1,8 @@
--- api_limit.sql - a customer's limits in the task API.  No other budget is ever shown.
+-- api_limit.sql - a customer's limits and spending in the task API.  No other budget is ever shown.
 --
 -- The gateway builds p_query (frontend/gateway/api_customer.c):
 --   customer    the name in the path
+--   month       the query of a GET, if it has one
 --   max_limit   the client's, if it has one
 --   bound       the customers to which clients are bound
 --   request     the body of a PUT
@@ -33,11 +34,42 @@ BEGIN
 	RETURN (p_query->>'max_limit')::numeric;
 END $$;
 
+-- What a customer has spent in the client's kinds in the month YYYY-MM, by kind and currency.
+CREATE OR REPLACE FUNCTION payonce.api_spending(c payonce.api_client, p_customer text, p_month text)
+RETURNS jsonb LANGUAGE plpgsql STABLE
+    SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
+    SET enable_hashjoin = off SET enable_mergejoin = off
+AS $$
+DECLARE
+	v_first	date;
+	v_next	date;
+BEGIN
+	IF p_month !~ '^[1-9][0-9]{3}-(0[1-9]|1[0-2])$' THEN
+		RAISE '"month" must be a year and a month, such as 2027-01'
+		    USING ERRCODE = 'invalid_parameter_value';
+	END IF;
+	v_first := to_date(p_month, 'YYYY-MM');
+	v_next := (v_first + interval '1 month')::date;
+	RETURN (SELECT coalesce(jsonb_agg(k ORDER BY k.kind, k.currency), '[]') FROM (
+		SELECT s.kind, coalesce(s.currency, 'USD') AS currency,
+		    coalesce(sum(s.spent), 0) - coalesce(sum(s.estimated), 0) AS billed,
+		    coalesce(sum(s.estimated), 0) AS estimated, sum(s.reserved) AS reserved,
+		    coalesce(sum(s.at_risk), 0) AS at_risk,
+		    sum(s.attempts) AS attempts, sum(s.unpriced) AS unpriced
+		  FROM payonce.spend_amounts s
+		 WHERE s.customer = p_customer AND s.day >= v_first AND s.day < v_next
+		   -- A paid kind counts also after it has left payonce.conf.
+		   AND coalesce(s.kind = ANY (c.kinds), s.provider IS NOT NULL)
+		 GROUP BY 1, 2
+		HAVING sum(s.attempts) <> 0 OR sum(s.spent) <> 0) k);
+END $$;
+
 -- GET /customers/NAME.
 CREATE OR REPLACE FUNCTION payonce.api_get_customer(c payonce.api_client, p_query json)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	v_name	text := btrim(payonce.api_customer(c, p_query->>'customer'));
+	v_month	jsonb := '{}'::jsonb;
 BEGIN
 	IF c.customer IS NULL THEN
 		PERFORM payonce.api_need_max_limit(p_query);
@@ -45,7 +77,10 @@ BEGIN
 	IF v_name IN ('', '*') THEN
 		RAISE 'name one customer' USING ERRCODE = 'invalid_parameter_value';
 	END IF;
-	RETURN jsonb_build_object('customer', v_name, 'limits', ARRAY(
+	IF p_query->>'month' IS NOT NULL THEN
+		v_month := jsonb_build_object('spending', payonce.api_spending(c, v_name, p_query->>'month'));
+	END IF;
+	RETURN v_month || jsonb_build_object('customer', v_name, 'limits', ARRAY(
 	    SELECT jsonb_build_object('name', (l.budget).name, 'period', (l.budget).per,
 		'currency', (l.budget).currency, 'limit', (l.budget).hard, 'left', l.remaining,
 		'turns_at', nullif(payonce.period_end((l.budget).per), 'infinity'))
