@@ -21,6 +21,8 @@ if __name__ == "__main__":
     count = int(sys.argv[1]) if sys.argv[1:] else 10000
     db = job_rig.start()
     db.execute("DELETE FROM payonce.kind WHERE kind = 'webhook-shop'")
+    # A build for the tests has this trigger.
+    db.execute("DROP FUNCTION IF EXISTS payonce.strict_stamp CASCADE")
     schedstat = pathlib.Path("/proc", db.execute("SELECT pg_backend_pid()"), "schedstat")
     for name, statement in MOVES.items():
         steps = {f"s{n}": {"kind": "clip", "input": {"n": n}, "start_within": 600} for n in range(STEPS)}
