@@ -172,6 +172,9 @@ CREATE OR REPLACE FUNCTION payonce.adopt_order(t payonce.generation_task,
     o jsonb) RETURNS boolean
 LANGUAGE plpgsql AS $$
 BEGIN
+	IF t.id IS NULL THEN
+		RETURN false;
+	END IF;
 	IF (t.kind = o->>'kind' AND t.attempt = 1 AND t.finished_at IS NULL
 	    AND t.submit_started_at IS NULL
 	    AND NOT EXISTS (SELECT FROM payonce.restored_task r
@@ -193,8 +196,8 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Creates the row of a lost order, under a new number if its own is taken.
--- NULL: somebody has enqueued that key meanwhile.
+-- Creates the row of a lost order, and returns its number, which is a new one if its own is taken.
+-- NULL means that somebody has enqueued that key meanwhile.
 CREATE OR REPLACE FUNCTION payonce.insert_order(p_id bigint,
     p_created timestamptz, o jsonb, p_key text, p_job bigint, OUT task bigint)
 LANGUAGE plpgsql AS $$
@@ -211,23 +214,28 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN;
 	END IF;
-	-- Whether the response was delivered is lost, so a retry gets it.
-	INSERT INTO payonce.call (id, task_id, client, fingerprint, token,
-	    is_detached, identity) OVERRIDING SYSTEM VALUE
-	SELECT CASE WHEN EXISTS (SELECT FROM payonce.call x WHERE x.id = c.id)
-	    THEN nextval('payonce.call_id_seq') ELSE c.id END, task, c.client,
-	    c.fingerprint, c.token, c.mode = 'Q', c.identity
-	  FROM jsonb_to_record(o->'call') AS c(id bigint, client text,
-	    fingerprint text, token text, mode text, identity text)
-	 WHERE o ? 'call';
-	PERFORM setval('payonce.call_id_seq', (o #>> '{call,id}')::bigint)
-	   FROM payonce.call_id_seq s
-	  WHERE (o #>> '{call,id}')::bigint >= s.last_value;
-	INSERT INTO payonce.api_task SELECT task, o->>'api_client'
-	 WHERE o ? 'api_client';
-	-- Its client can cancel the job before the order is repeated.
-	INSERT INTO payonce.api_job SELECT j.id, o->>'api_client' FROM payonce.job j
-	 WHERE j.id = p_job AND o ?& '{api_client,step}' ON CONFLICT DO NOTHING;
+	IF o ? 'call' THEN
+		-- Whether the response was delivered is lost, so a retry gets it.
+		INSERT INTO payonce.call (id, task_id, client, fingerprint, token,
+		    is_detached, identity) OVERRIDING SYSTEM VALUE
+		SELECT CASE WHEN EXISTS (SELECT FROM payonce.call x WHERE x.id = c.id)
+		    THEN nextval('payonce.call_id_seq') ELSE c.id END, task, c.client,
+		    c.fingerprint, c.token, c.mode = 'Q', c.identity
+		  FROM jsonb_to_record(o->'call') AS c(id bigint, client text,
+		    fingerprint text, token text, mode text, identity text);
+		PERFORM setval('payonce.call_id_seq', (o #>> '{call,id}')::bigint)
+		   FROM payonce.call_id_seq s
+		  WHERE (o #>> '{call,id}')::bigint >= s.last_value;
+	END IF;
+	IF o ? 'api_client' THEN
+		INSERT INTO payonce.api_task VALUES (task, o->>'api_client');
+		-- Its client can cancel the job before the order is repeated.
+		INSERT INTO payonce.api_job SELECT j.id, o->>'api_client' FROM payonce.job j
+		 WHERE j.id = p_job AND o ? 'step' ON CONFLICT DO NOTHING;
+	END IF;
+	IF NOT o ? 'retry_of' THEN
+		RETURN;
+	END IF;
 	UPDATE payonce.generation_task t SET retried_as = task
 	 WHERE t.id = (o->>'retry_of')::bigint AND t.created_at < p_created
 	   AND t.retried_as IS NULL;
@@ -252,6 +260,29 @@ BEGIN
 	END IF;
 	PERFORM payonce.cancel_unsent_calls(p_host, ARRAY[p_task]);
 	RETURN true;
+END $$;
+
+-- Ends the oldest unsent retry of the restored call p_task, which has no key.  After a lease the
+-- gateways admit calls again, and so also such a retry.
+CREATE OR REPLACE FUNCTION payonce.supersede_retry(p_host text, p_task bigint, o jsonb) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+	v_retry	bigint;
+BEGIN
+	FOR v_retry IN SELECT c.task_id FROM payonce.call c
+	    WHERE NOT c.is_answered AND c.task_id <> p_task
+	      AND (c.fingerprint = o #>> '{call,fingerprint}'
+		OR c.identity = o #>> '{call,identity}')
+	      AND payonce.is_same_call(c, o #>> '{call,fingerprint}',
+		o #>> '{call,identity}', o->>'kind')
+	      AND c.made_at > (SELECT max(i.noted_at) FROM payonce.incarnation i)
+	      AND EXISTS (SELECT FROM payonce.generation_task t
+		WHERE t.id = c.task_id AND t.dedupe_key IS NULL AND t.input <> '{}'
+		  AND t.customer IS NOT DISTINCT FROM o->>'customer')
+	    ORDER BY c.id
+	LOOP
+		EXIT WHEN payonce.supersede_call(p_host, v_retry);
+	END LOOP;
 END $$;
 
 -- Locks the oldest queued repeat of a lost call without a key whose caller has
@@ -283,7 +314,6 @@ DECLARE
 	v_job		bigint := (o->>'job')::bigint;
 	v_holder	payonce.generation_task;
 	v_task		bigint;
-	v_retry		bigint;
 BEGIN
 	-- Without this lock, the restored call and a concurrent retry would not see each other.
 	IF o ? 'call' AND v_key IS NULL THEN
@@ -322,22 +352,9 @@ BEGIN
 		END IF;
 		v_task := payonce.insert_order(p_id, v_created, o, v_key, v_job);
 	END LOOP;
-	-- After a lease the gateways admit calls again, and so a retry of this one.
-	FOR v_retry IN SELECT c.task_id FROM payonce.call c
-	    WHERE NOT o ? 'key' AND NOT c.is_answered AND c.task_id <> v_task
-	      AND v_task IS DISTINCT FROM v_holder.id
-	      AND (c.fingerprint = o #>> '{call,fingerprint}'
-		OR c.identity = o #>> '{call,identity}')
-	      AND payonce.is_same_call(c, o #>> '{call,fingerprint}',
-		o #>> '{call,identity}', o->>'kind')
-	      AND c.made_at > (SELECT max(i.noted_at) FROM payonce.incarnation i)
-	      AND EXISTS (SELECT FROM payonce.generation_task t
-		WHERE t.id = c.task_id AND t.dedupe_key IS NULL AND t.input <> '{}'
-		  AND t.customer IS NOT DISTINCT FROM o->>'customer')
-	    ORDER BY c.id
-	LOOP
-		EXIT WHEN payonce.supersede_call(p_host, v_retry);
-	END LOOP;
+	IF o ? 'call' AND NOT o ? 'key' AND v_task IS DISTINCT FROM v_holder.id THEN
+		PERFORM payonce.supersede_retry(p_host, v_task, o);
+	END IF;
 	INSERT INTO payonce.restored_task VALUES (p_id, p_created_us, v_task,
 	    v_task IS DISTINCT FROM v_holder.id, o->>'digest', o ? 'needs_media',
 	    CASE WHEN o ? 'step' AND concat(o->>'key', o->>'job_key') NOT LIKE 'batch %' THEN v_job END);
