@@ -183,8 +183,14 @@ CAPPED = [
 
 
 class Cap(Case):
-    def test_ten_calls_of_each_sdk_run_at_once(self) -> None:
-        for self.name in "vercel", "anthropic", "openai":
+    def test_ten_calls_of_vercels_sdk_run_at_once(self) -> None:
+        self.check_ten_calls("vercel")
+
+    def test_ten_calls_of_the_vendors_sdks_run_at_once(self) -> None:
+        self.check_ten_calls("anthropic", "openai")
+
+    def check_ten_calls(self, *sdks: str) -> None:
+        for self.name in sdks:
             vendor.reset()
             self.crowd("node", "ten_calls.mjs", self.name, limit="5")
             self.assertRegex(self.err, r"of 10 at once. One reserves \$(2.5|1.2)\d, since it asks for up to 128000 ")
