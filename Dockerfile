@@ -48,7 +48,8 @@ RUN useradd --uid 10001 --user-group --home-dir /var/lib/payonce payonce && \
         tzdata /tmp/*.deb && \
     rm -rf /tmp/*.deb /var/lib/apt/lists/* && \
     install -d -o payonce -g payonce -m 750 /var/lib/payonce && \
-    install -d -o payonce -g payonce -m 700 /etc/payonce/secrets
+    install -d -o payonce -g payonce -m 700 /etc/payonce/secrets && \
+    ln -s /var/lib/payonce/imported-prices.txt /etc/payonce/
 COPY --from=build /src/payonce/etc/container.conf /etc/payonce/payonce.conf
 USER 10001:10001
 VOLUME /var/lib/payonce

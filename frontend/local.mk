@@ -142,12 +142,20 @@ libcli_a_SOURCES = \
 	frontend/cli/doctor/store.c \
 	frontend/cli/doctor/system.c \
 	frontend/cli/doctor/work.c \
+	frontend/cli/prices/apply.c \
+	frontend/cli/prices/apply.h \
 	frontend/cli/prices/decreases.c \
 	frontend/cli/prices/decreases.h \
 	frontend/cli/prices/import.c \
 	frontend/cli/prices/import.h \
 	frontend/cli/prices/merge.c \
 	frontend/cli/prices/merge.h \
+	frontend/cli/prices/models_dev.c \
+	frontend/cli/prices/models_dev.h \
+	frontend/cli/prices/models_dev_cost.c \
+	frontend/cli/prices/models_dev_cost.h \
+	frontend/cli/prices/tiers.c \
+	frontend/cli/prices/tiers.h \
 	frontend/cli/setup/choose.c \
 	frontend/cli/setup/conf.c \
 	frontend/cli/setup/database.c \

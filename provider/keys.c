@@ -15,6 +15,7 @@
 #include "common/num.h"
 #include "common/units.h"
 #include "provider/parts.h"
+#include "provider/price/catalog.h"
 #include "provider/unlisted_api.h"
 
 static int	read_yes(struct reading *r, const char *text, void *ret);
@@ -52,6 +53,8 @@ static int	read_usage(struct reading *r, const char *text, void *ret);
 static int	read_price(struct reading *r, const char *text, void *ret);
 static int	read_rates(struct reading *r, const char *text, void *ret);
 static int	read_bound(struct reading *r, const char *text, void *ret);
+static int	read_catalog_rule(struct reading *r, const char *text,
+		    void *ret);
 static int	price_part(const char *text, size_t len, struct price *ret);
 static void	text_done(void *value);
 static void	currency_done(void *value);
@@ -102,6 +105,7 @@ static const struct value_type
     one_word = ONE(char *, read_word, text_done),
     price_list = ONE(char *, read_rates, text_done),
     bounds = LIST(char *, read_bound, text_done),
+    catalog_rules = LIST(char *, read_catalog_rule, text_done),
     prices = LIST(struct price, read_price, price_done),
     /* conf/ has made the copy before the provider is compiled. */
     copied = { 0, false, NULL, NULL },
@@ -381,6 +385,8 @@ const struct provider_key provider_keys[] = {
 	KEY("cost.usage", usages, cost.usages),
 	KEY("cost.price", prices, cost.prices),
 	KEY("cost.list", one_word, cost.list),
+	KEY("cost.platform", one_word, cost.platform),
+	KEY("cost.catalog", catalog_rules, cost.catalog),
 	KEY("cost.format", choice, cost.format,
 	    .words = "openai anthropic gemini bedrock images embeddings"),
 	KEY("cost.root", path, cost.root),
@@ -962,6 +968,16 @@ read_bound(struct reading *r, const char *text, void *ret)
 	    "'seconds=/duration*/count|1'";
 	return !bound_rule_is_valid(text) ? PO_EINVAL :
 	    read_text(text, strlen(text), ret);
+}
+
+static int
+read_catalog_rule(struct reading *r, const char *text, void *ret)
+{
+	r->why = "'id=ID list=LIST', followed for other units than tokens by "
+	    "'type=video unit=second size=/duration'";
+	if (!catalog_rule_is_valid(text))
+		return PO_EINVAL;
+	return read_text(text, strlen(text), ret);
 }
 
 /* "in=1.25/M", or the price alone */

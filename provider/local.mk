@@ -43,6 +43,8 @@ libprovider_a_SOURCES = \
 	provider/poll.c \
 	provider/prepare.c \
 	provider/price/bound.c \
+	provider/price/catalog.c \
+	provider/price/catalog.h \
 	provider/price/content.c \
 	provider/price/estimates.c \
 	provider/price/fee_price.c \
@@ -91,5 +93,5 @@ libprovider_a_SOURCES = \
 	provider/url_check.h
 
 pricelistdir = $(pkgdatadir)
-dist_pricelist_DATA = etc/prices.txt
+dist_pricelist_DATA = etc/prices.txt etc/prices-converted.txt
 EXTRA_DIST += provider/README.md

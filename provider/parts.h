@@ -239,10 +239,11 @@ struct listing_cache {
 	bool		 has_vendor;
 	struct slice	 vendor;
 	unsigned int	 next;
-	struct {
+	struct listing_slot {
 		char		 model[128];
 		struct slice	 entry;
 		const char	*currency;	/* NULL: unused */
+		bool		 is_guess;
 	} slots[2];
 };
 
@@ -254,6 +255,8 @@ struct cost_rules {
 	struct prices		 prices;
 	struct currency		 currency;
 	char			*list;		/* a vendor, "auto" or "none" */
+	char			*platform;	/* or NULL */
+	struct words		 catalog;	/* see price/catalog.h */
 	char			*format;	/* of token usage, or NULL */
 	char			*root, *tier;	/* for batches */
 	char			*rates, *imported;	/* price list text */
@@ -618,7 +621,11 @@ bool		listed_next_name(struct slice *list, struct slice *ret);
  */
 bool		listed_counts_balance(const struct provider *,
 		    const struct task_context *);
-/* The model's entry in the shipped block VENDOR-SUFFIX. */
+enum { BLOCK_NAME_MAX = 128 };
+/* VENDOR-SUFFIX, in ret; absent if either part is. */
+struct slice	listed_block_name(const struct provider *, const char *suffix,
+		    char ret[BLOCK_NAME_MAX]);
+/* The model's entry in the blocks of that name. */
 struct slice	listed_supplement(const struct provider *, const char *suffix,
 		    const char *model);
 struct rate_query listed_query(const struct provider *,

@@ -5,7 +5,7 @@ TESTS += $(TEXT_CHECKS)
 
 EXTRA_DIST += tools/check-plpgsql tools/lint tools/new-files tools/run-tests \
 	tools/test-driver tools/test-summary tools/test-times \
-	tools/test-passes tools/t_passes.sh \
+	tools/test-passes tools/t_passes.sh tools/make-prices \
 	tools/mypy.ini tools/t_lint.sh tools/t_driver.sh \
 	tools/affected-tests tools/t_affected.sh tools/check-python-tests \
 	tools/t_style.sh tools/check-layers tools/layers.txt tools/t_layers.sh \

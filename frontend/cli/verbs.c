@@ -145,8 +145,8 @@ const struct verb verbs[] = {
 	    "        | set [PROVIDER] MODEL --input USD --output USD | "
 	    "--remove",
 	    "show the prices in use, import newer ones, or set your own",
-	    "import     reads the data.json of genai-prices, by default from "
-	    "GitHub,\n           or asks fal's pricing API\n"
+	    "import     downloads the lists of genai-prices and models.dev, "
+	    "reads a\n           copy of either, or asks fal's pricing API\n"
 	    "set        gives a model your rates, which imports do not "
 	    "change\n" },
 	{ "catalog", cmd_catalog, "",

@@ -310,6 +310,11 @@ bound_tokens(const struct provider *p, const struct task_context *task,
 	token_limits_read(p->cost.format, input, task->stored_tokens, &stated);
 	if (is_image && is_stated(input, "quality") && is_stated(input, "size"))
 		stated.out = stated.choices * image_maximum(task->model, input);
+
+	/* A model's maximum would be that of dozens of pictures. */
+	const bool is_picture = token_limits_guess_picture(&stated,
+	    p->cost.format, task->model, &t->rates, input);
+
 	most = stated;
 	stated.is_in_open = stated.has_tools = false;
 	if (!price_limits(p, task, &stated, b->currency, t, b->amount))
@@ -323,9 +328,11 @@ bound_tokens(const struct provider *p, const struct task_context *task,
 	} else {
 		most.is_out_open |= most.out > 0 &&
 		    !obeys_max_tokens(p, task->model);
-		token_limits_widen(&most, task->model, &t->rates);
+		token_limits_widen(&most, p, task->model, &t->rates);
 	}
-	if (most.in > stated.in || most.out > stated.out)
+	if (is_picture || (t->own == NULL && listed_is_guess(p, task->model)))
+		b->caveat = text_or(b->caveat, guessed);
+	if (!is_picture && (most.in > stated.in || most.out > stated.out))
 		(void)price_limits(p, task, &most, b->currency, t, b->most);
 	/* Each call of such a tool can fill the context again. */
 	b->has_tools = most.has_tools;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/err.h"
+#include "provider/price/catalog.h"
 #include "provider/price/user_rates.h"
 #include "provider/parts.h"
 #include "provider/price/pricing.h"
@@ -169,14 +170,16 @@ put_vendor(const struct provider *p, struct slice vendor, int source,
 	struct slice rest = slice_of(p->cost.imported), block;
 	const struct slice *v = pricelist_vendors();
 
-	for (struct origin o = { .source = source };; o.block++) {
+	for (struct origin o = { .source = source }; vendor.at != NULL;
+	    o.block++) {
 		if (v->at != NULL)
 			block = *v++;
 		else if (!pricelist_next(&rest, "vendor", &block))
 			return;
+		if (!slice_equal(pricelist_name(block), vendor))
+			continue;
 		o.date = listed_rank_date(block);
-		if (slice_equal(pricelist_name(block), vendor))
-			put_block(p, block, &o, out);
+		put_block(p, block, &o, out);
 	}
 }
 
@@ -186,6 +189,7 @@ provider_put_estimates(const struct provider *p, const char *model,
 {
 	struct origin o = { .date = configured, .source = -(model != NULL) };
 	struct slice vendor = provider_vendor(p), block;
+	char name[BLOCK_NAME_MAX];
 
 	if (!text_is_same(p->cost.currency.code, "USD"))
 		return 0;
@@ -197,10 +201,13 @@ provider_put_estimates(const struct provider *p, const char *model,
 	put_block(p, slice_of(p->cost.rates), &o, out);
 	if (p->cost.imported != NULL)
 		put_vendor(p, slice_of(OWN_VENDOR), 1, out);
+	put_vendor(p, listed_block_name(p, p->cost.platform, name), 1, out);
 	for (struct slice others = listed_resells(vendor); vendor.at != NULL;) {
 		put_vendor(p, vendor, ++o.source, out);
 		if (!listed_next_name(&others, &vendor))
 			break;
 	}
+	put_vendor(p, listed_block_name(p, CATALOG_PRICES, name), o.source + 1,
+	    out);
 	return buf_status(out);
 }

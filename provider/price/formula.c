@@ -2,6 +2,8 @@
  * formula.c - evaluates sums of products of a request's members, such as
  * "0.002+0.05*length:/text".  payonce.formula() is the same in SQL.
  */
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -112,6 +114,28 @@ all_characters(struct jtext v)
 	return n;
 }
 
+/* Of the parts of a song.  Each has a duration, or a range of another song. */
+static int64_t
+milliseconds(struct jtext v)
+{
+	struct jtext_iter it;
+	struct jtext part;
+	int64_t sum = 0;
+
+	jtext_iter_init(&it, v);
+	while (!it.is_object && jtext_iter_next(&it, NULL, &part)) {
+		int64_t n = json_count(jtext_child(part, "duration_ms"));
+
+		if (n < 0)
+			n = json_count(json_at(part, "range/end_ms")) - MAX(0,
+			    json_count(json_at(part, "range/start_ms")));
+		if (n <= 0 || n > INT32_MAX)
+			return -1;
+		sum += n;
+	}
+	return sum;
+}
+
 /* Whether a value leaves the length to the model: -1, -1.0 or "auto". */
 static bool
 is_auto(struct jtext v)
@@ -193,6 +217,8 @@ factor_value(char *text, struct jtext input, bool allows_maximum,
 		n = all_characters(v);
 	else if (strncmp(f.name, "megapixels:/", 12) == 0)
 		n = megapixels(v);
+	else if (strncmp(f.name, "milliseconds:/", 14) == 0)
+		n = milliseconds(v);
 	else
 		return PO_EINVAL;
 	if (factor_is_at_maximum(&f, v)) {

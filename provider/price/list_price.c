@@ -14,6 +14,7 @@
 #include "common/scope.h"
 #include "common/text.h"
 #include "provider/parts.h"
+#include "provider/price/catalog.h"
 #include "provider/price/pricing.h"
 #include "provider/price/usage.h"
 #include "provider/price/user_rates.h"
@@ -94,6 +95,28 @@ listed_next_name(struct slice *list, struct slice *ret)
 	return true;
 }
 
+struct slice
+listed_block_name(const struct provider *p, const char *suffix,
+    char ret[BLOCK_NAME_MAX])
+{
+	const struct slice vendor = provider_vendor(p);
+
+	if (vendor.at == NULL || suffix == NULL)
+		return (struct slice){};
+	(void)snprintf(ret, BLOCK_NAME_MAX, "%.*s-%s", (int)vendor.len,
+	    vendor.at, suffix);
+	return slice_of(ret);
+}
+
+static bool
+is_supplement(const struct provider *p, struct slice block, const char *suffix)
+{
+	char name[BLOCK_NAME_MAX];
+
+	return slice_equal(pricelist_name(block),
+	    listed_block_name(p, suffix, name));
+}
+
 int
 provider_import_prices(struct provider *p, struct desc *d, struct slice list)
 {
@@ -105,6 +128,9 @@ provider_import_prices(struct provider *p, struct desc *d, struct slice list)
 	while (pricelist_next(&rest, "vendor", &block)) {
 		struct slice others = resold, name = vendor;
 
+		if (is_supplement(p, block, CATALOG_PRICES) ||
+		    is_supplement(p, block, CATALOG_MAXIMA))
+			buf_put(&text, block.at, block.len);
 		do {
 			if (slice_equal(pricelist_name(block), name))
 				buf_put(&text, block.at, block.len);
@@ -135,6 +161,9 @@ listed_rank_date(struct slice block)
 {
 	if (user_rates_is_block(block))
 		return "9999-99-99";
+	/* An import has the rates of the vendor's main platform. */
+	if (pricelist_attribute(block, "platform").at != NULL)
+		return "9999-00-00";
 	return pricelist_attribute(block, "date").at;
 }
 
@@ -167,6 +196,17 @@ search_vendor(struct search *s, struct slice imported, struct slice vendor)
 	while (pricelist_next(&imported, "vendor", &block))
 		if (slice_equal(pricelist_name(block), vendor))
 			search_block(s, &block, false);
+}
+
+static void
+search_supplement(struct search *s, const struct provider *p,
+    const char *suffix)
+{
+	char text[BLOCK_NAME_MAX];
+	const struct slice name = listed_block_name(p, suffix, text);
+
+	if (name.at != NULL)
+		search_vendor(s, slice_of(p->cost.imported), name);
 }
 
 static void
@@ -214,8 +254,11 @@ provider_listing(const struct provider *p, const char *model,
 		s.model += 7;
 	if (imported.at != NULL)
 		search_vendor(&s, imported, slice_of(OWN_VENDOR));
+	search_supplement(&s, p, p->cost.platform);
 	if (provider_vendor(p).at != NULL)
 		search_resold(&s, imported, provider_vendor(p));
+	if (s.entry.at == NULL)
+		search_supplement(&s, p, CATALOG_PRICES);
 	*ret_vendor = s.vendor;
 	return s.entry;
 }
@@ -258,29 +301,46 @@ provider_price_source(const struct provider *p, const char *model)
 	return vendor.at != NULL ? PRICE_LISTED : PRICE_RATES;
 }
 
+/* The result is in the provider's cache, or else in spare. */
+static const struct listing_slot *
+find_listing(const struct provider *p, const char *model,
+    struct listing_slot *spare)
+{
+	struct listing_cache *c = (struct listing_cache *)&p->cost.cache;
+	struct slice block;
+
+	for (size_t i = 0; model != NULL && i < countof(c->slots); i++)
+		if (c->slots[i].currency != NULL &&
+		    strcmp(c->slots[i].model, model) == 0)
+			return &c->slots[i];
+	spare->entry = provider_listing(p, model, &block);
+	spare->is_guess = catalog_is_block(block);
+	spare->currency = "USD";
+	if (block.at == NULL)
+		spare->currency = text_or(p->cost.currency.code, "USD");
+	if (model != NULL && strlcpy(spare->model, model,
+	    sizeof(spare->model)) < sizeof(spare->model))
+		c->slots[c->next++ % countof(c->slots)] = *spare;
+	return spare;
+}
+
 struct slice
 listed_entry(const struct provider *p, const char *model,
     const char **ret_currency)
 {
-	struct listing_cache	*c = (struct listing_cache *)&p->cost.cache;
-	struct slice		 vendor, entry;
-	unsigned int		 i;
+	struct listing_slot spare;
+	const struct listing_slot *found = find_listing(p, model, &spare);
 
-	for (i = 0; model != NULL && i < 2; i++)
-		if ((*ret_currency = c->slots[i].currency) != NULL &&
-		    strcmp(c->slots[i].model, model) == 0)
-			return c->slots[i].entry;
-	entry = provider_listing(p, model, &vendor);
-	*ret_currency = "USD";
-	if (vendor.at == NULL)
-		*ret_currency = text_or(p->cost.currency.code, "USD");
-	if (model != NULL && strlen(model) < sizeof(c->slots[0].model)) {
-		i = c->next++ % 2;
-		memcpy(c->slots[i].model, model, strlen(model) + 1);
-		c->slots[i].entry = entry;
-		c->slots[i].currency = *ret_currency;
-	}
-	return entry;
+	*ret_currency = found->currency;
+	return found->entry;
+}
+
+bool
+listed_is_guess(const struct provider *p, const char *model)
+{
+	struct listing_slot spare;
+
+	return find_listing(p, model, &spare)->is_guess;
 }
 
 bool
@@ -312,16 +372,14 @@ struct slice
 listed_supplement(const struct provider *p, const char *suffix,
     const char *model)
 {
-	const struct slice	 vendor = provider_vendor(p);
-	char			 name[128];
+	struct search s = { .model = model };
 
-	if (vendor.at == NULL)
-		return slice_of(NULL);
-	(void)snprintf(name, sizeof(name), "%.*s-%s", (int)vendor.len,
-	    vendor.at, suffix);
+	if (model == NULL)
+		return s.entry;
 	if (strncmp(model, "models/", 7) == 0)
-		model += 7;
-	return pricelist_find_shipped(name, model, NAME_OTHER);
+		s.model += 7;
+	search_supplement(&s, p, suffix);
+	return s.entry;
 }
 
 struct rate_query

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "common/num.h"
+#include "provider/parts.h"
+#include "provider/price/catalog.h"
 #include "provider/price/pricing.h"
 #include "provider/price/usage.h"
 
@@ -16,14 +18,17 @@ enum {
 	IMAGE_EXTRA_TOKENS = 1024	/* partial images, and text */
 };
 
-/* The model's entry in the price list's blocks named "maxima". */
+/* The model's entry in the blocks "maxima", or else in those of its vendor. */
 static void
-listed_maxima(const char *model, struct rates *ret)
+listed_maxima(const struct provider *p, const char *model, struct rates *ret)
 {
-	const struct rate_query	 any = { .tier = "" };
+	const struct rate_query any = { .tier = "" };
+	struct slice entry = pricelist_find_shipped("maxima", model,
+	    NAME_OTHER);
 
-	pricelist_rates(pricelist_find_shipped("maxima", model, NAME_OTHER),
-	    &any, ret);
+	if (entry.at == NULL)
+		entry = listed_supplement(p, CATALOG_MAXIMA, model);
+	pricelist_rates(entry, &any, ret);
 }
 
 static int64_t
@@ -49,7 +54,7 @@ model_maxima_find(const struct provider *p, const char *model,
 	struct slice vendor;
 
 	pricelist_rates(provider_listing(p, model, &vendor), &any, &own);
-	listed_maxima(model, &listed);
+	listed_maxima(p, model, &listed);
 	ret->context = maximum(&own, &listed, "context", 0);
 	ret->output = maximum(&own, &listed, "output", 0);
 }
@@ -62,14 +67,14 @@ raise_to(int64_t *n, int64_t least)
 }
 
 void
-token_limits_widen(struct token_limits *l, const char *model,
-    const struct rates *own)
+token_limits_widen(struct token_limits *l, const struct provider *p,
+    const char *model, const struct rates *own)
 {
 	struct rates	 listed;
 
 	if (!l->is_in_open && !l->is_out_open)
 		return;
-	listed_maxima(model, &listed);
+	listed_maxima(p, model, &listed);
 	if (l->is_in_open)
 		raise_to(&l->in, maximum(own, &listed, "context", CONTEXT_MAX));
 	if (l->is_out_open)
@@ -94,6 +99,37 @@ static bool
 is_family(const char *model, const char *name)
 {
 	return model != NULL && strstr(model, name) != NULL;
+}
+
+bool
+token_limits_guess_picture(struct token_limits *l, const char *format,
+    const char *model, const struct rates *own, struct jtext request)
+{
+	const struct rate_query q = { .tier = "", .input = request };
+	/* `payonce prices set` gives a new model no rate for its pictures. */
+	const bool has_name = strcmp(format, "gemini") == 0 &&
+	    (is_family(model, "-image") || is_family(model, "banana"));
+	char text[DECIMAL_MAX];
+
+	if (!l->is_out_open)
+		return false;
+	if (!has_name && !rates_get(own, "out_image", text))
+		return false;
+
+	struct slice entry = pricelist_find_shipped("output-tokens", model,
+	    NAME_OTHER);
+	struct rates table;
+	int64_t tokens;
+
+	if (entry.at == NULL)
+		entry = pricelist_shipped_entry("output-tokens",
+		    slice_of("other-picture"));
+	pricelist_rates(entry, &q, &table);
+	if (formula_value(table.formula, request, text) != 0 ||
+	    num_parse_i64(text, 1, INT32_MAX, &tokens) != 0)
+		return false;
+	l->out = l->choices * tokens;
+	return true;
 }
 
 /*

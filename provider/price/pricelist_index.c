@@ -10,7 +10,7 @@
 
 #include "provider/price/pricelist.h"
 
-enum { VENDORS_MAX = 192, NAMES_MAX = 16384 };
+enum { VENDORS_MAX = 320, NAMES_MAX = 16384 };
 
 struct name {
 	struct slice	 pattern, entry;

@@ -57,6 +57,8 @@ int		 provider_import_prices(struct provider *, struct desc *,
 /* The model's entry; *ret_vendor is absent for the operator's cost.rates. */
 struct slice	 provider_listing(const struct provider *, const char *model,
 		    struct slice *ret_vendor);
+/* Whether that entry is from the catalog, which makes it a guess. */
+bool		 listed_is_guess(const struct provider *, const char *model);
 /* A vendor's entry in the shipped list or this one, without a user's rates. */
 struct slice	 listed_search(struct slice imported, struct slice vendor,
 		    const char *model, struct slice *ret_block);

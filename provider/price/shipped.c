@@ -6,6 +6,7 @@
 #include "provider/price/pricelist.h"
 
 const char pricelist_shipped[] = {
+#embed <etc/prices-converted.txt> suffix(,)
 #embed <etc/prices.txt> suffix(,)
 	'\0'
 };

@@ -100,8 +100,16 @@ struct provider;
 void		model_maxima_find(const struct provider *, const char *model,
 		    struct model_maxima *ret);
 /* Raises in and out to the model's maxima where the request is open. */
-void		token_limits_widen(struct token_limits *, const char *model,
+void		token_limits_widen(struct token_limits *,
+		    const struct provider *, const char *model,
 		    const struct rates *);
+/*
+ * Sets out to the usual tokens of one picture for each choice.  False if the
+ * request states a maximum, or the model makes no pictures.
+ */
+bool		token_limits_guess_picture(struct token_limits *,
+		    const char *format, const char *model, const struct rates *,
+		    struct jtext request);
 /* The most output tokens of one image that the request can get. */
 int64_t		image_maximum(const char *model, struct jtext request);
 /* token_limits_widen() for a request to the Images API. */

@@ -14,6 +14,7 @@
 #include "common/err.h"
 #include "common/text.h"
 #include "provider/parts.h"
+#include "provider/price/catalog.h"
 
 enum { WORD_MAX = 256 };
 
@@ -197,10 +198,16 @@ put_entry(const struct provider *p, struct slice list, struct slice own,
 	const struct rate_query	 now = { .time_s = time(NULL), .tier = "" };
 	struct slice		 block, listed, lines, names, name;
 	char			 model[WORD_MAX], alias[WORD_MAX];
+	char			 catalog[BLOCK_NAME_MAX];
 	bool			 is_listed;
 
 	slice_copy(pricelist_name(own), model, sizeof(model));
-	listed = listed_search(list, provider_vendor(p), model, &block);
+	listed = listed_supplement(p, p->cost.platform, model);
+	if (listed.at == NULL)
+		listed = listed_search(list, provider_vendor(p), model, &block);
+	if (listed.at == NULL)
+		listed = listed_search(list, listed_block_name(p,
+		    CATALOG_PRICES, catalog), model, &block);
 	is_listed = listed.at != NULL;
 	if (!is_listed && text_is_same(p->cost.format, "anthropic"))
 		listed = slice_of(claude);

@@ -23,6 +23,7 @@ EXTRA_DIST += \
 	tests/money/t_agreement.py \
 	tests/money/t_billed_errors.py \
 	tests/money/t_bills.py \
+	tests/money/t_catalog.py \
 	tests/money/t_compaction.py \
 	tests/money/t_content.py \
 	tests/money/t_corrections.py \
@@ -46,5 +47,6 @@ EXTRA_DIST += \
 	tests/money/t_wrong_entries.py \
 	tests/money/t_stated_bills.py \
 	tests/money/t_tools.py \
+	tests/money/t_true_bounds.py \
 	tests/money/t_unbounded.py \
 	tests/money/t_wakeups.py

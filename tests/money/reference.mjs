@@ -25,8 +25,8 @@ function price({ url, format, model, usage, tier, text }, timestamp) {
   const provider = findProvider({ providerApiUrl: url })
   if (!provider) return {}
   const priceContext = tier === 'batch' ? { processing: tier } : { service_tier: tier }
-  // These were recorded before the Gemini API began to serve them with other models.
-  if (/^gemini-2\.5-(pro|flash)($|-preview-\d)/.test(model)) timestamp = new Date('2026-11-30')
+  // The reference has the rates of the newer models that serve these at the Gemini API.
+  if (url.includes('aiplatform') && /^gemini-2\.5-(pro|flash)($|-preview-\d)/.test(model)) timestamp = new Date('2026-11-30')
   const options = { providerId: provider.id, priceContext, timestamp }
   const usd = (counts, name) => calcPrice(counts, name, options)?.total_price
   const read = (u) =>

@@ -21,9 +21,8 @@ def blocks_by_vendor():
     found = {}
     for block in re.split(r"(?m)^(?=vendor )", LIST)[1:]:
         found[block.split()[1]] = found.get(block.split()[1], "") + block
-    return {
-        name: block for name, block in found.items() if not re.fullmatch("maxima|output-tokens|.*-(ends|fees)", name)
-    }
+    unpriced = "(.*-)?maxima|output-tokens|end-of-conversion|.*-(ends|fees|superseded)"
+    return {name: block for name, block in found.items() if not re.fullmatch(unpriced, name)}
 
 
 def spellings(pattern):
@@ -71,9 +70,10 @@ class Agreement(TestCase):
             like = "openai_compatible" if re.search(r"\sin=", block) else "stability"
             names.append(f"l{n}")
             text += f"""provider l{n} {{ like = {like}  base = "{v.VENDOR}"
-                cost {{ list = {vendor}  rates = '{RATES}' }} }}\n"""
+                cost {{ list = {vendor}  platform = vertex  rates = '{RATES}' }} }}\n"""
             resold = re.search(r"resells=(\S+)|$", block)[1]
             entries = block + "".join(blocks[other] for other in resold.split(",")) if resold else block
+            entries += blocks.get(f"{vendor}-catalog", "")
             for patterns, rules in re.findall(r"(?m)^model (.*)\n(\t.*\n(?:\t.*\n)*)", entries):
                 for pattern in patterns.split():
                     cases += [(f"l{n}", model, request(rules)) for model in spellings(pattern)]

@@ -298,6 +298,7 @@ class Quotes(TestCase):
                         *(pair for pair in re.findall(r"\s/(\S+?)=([^, ]+)", line) if pair[0] not in formula),
                     ]
                     for line in rules.splitlines()
+                    if "milliseconds:" not in line  # t_true_bounds.py has the plans of songs
                 ]
                 lines.append([(pointer, "?") for line in lines for pointer, _ in line])
                 *listed, unlisted = map(float, workers(conf, (f"l\t{model}\t{request(line)}" for line in lines)))

@@ -12,7 +12,7 @@ from harness.testcase import TestCase
 from t_prices import cost
 
 ETC = pathlib.Path(__file__).resolve().parents[2] / "etc"
-LIST = (ETC / "prices.txt").read_text()
+LIST = (ETC / "prices-converted.txt").read_text() + (ETC / "prices.txt").read_text()
 KINDS = {
     "m_fal": ("fal", "fal-ai/flux/dev"),
     "m_rep": ("replicate", "black-forest-labs/flux-schnell"),

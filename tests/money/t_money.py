@@ -14,6 +14,8 @@ MODULES = [
     "t_unbounded",
     "t_guesses",
     "t_stated_bills",
+    "t_true_bounds",
+    "t_catalog",
     "t_fees",
     "t_tools",
     "t_free_failures",

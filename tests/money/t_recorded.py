@@ -27,8 +27,8 @@ APIS = [
     ("bedrock_converse", r"(/model/.*/converse)$", ("aws", "default")),
 ]
 REFERENCE = pathlib.Path("tests/money/reference")
-LIST = pathlib.Path(__file__).resolve().parents[2] / "etc/prices.txt"
-HOSTS = re.findall(r"(?m)^vendor (\S+) .*host=(\S+)", LIST.read_text())
+LIST = "".join(path.read_text() for path in sorted(pathlib.Path(__file__).resolve().parents[2].glob("etc/prices*.txt")))
+HOSTS = re.findall(r"(?m)^vendor (\S+) .*host=(\S+)", LIST)
 STALE = ("mistral-large-latest",)
 # Two responses were recorded before xAI retired this model, whose name now has the rates of Grok 4.3.
 FORMER = {"x-ai": "rates = 'model grok-4-fast-reasoning\n in=0.2/M cached=0.05/M out=0.5/M'"}

@@ -15,7 +15,7 @@ from harness.account import finish, finish_both
 from harness.testcase import TestCase
 from mocks.server import Handler, Scripted, Server
 
-HOSTS = "DNS:raw.githubusercontent.com,DNS:api.fal.ai"
+HOSTS = "DNS:raw.githubusercontent.com,DNS:api.fal.ai,DNS:models.dev"
 JSON = {"Content-Type": "application/json"}
 ASK = """curl -s -H "Authorization: Bearer $OPENAI_API_KEY" $OPENAI_BASE_URL/chat/completions --json"""
 
@@ -31,8 +31,17 @@ class SourceHandler(Handler):
             SourceHandler(inner, self.client_address, self.server)
 
     def do_GET(self):
+        if self.headers["Host"] == "models.dev":
+            name = self.path.removeprefix("/experimental/v2.0/providers/").removesuffix(".json")
+            self.reply(*self.server.catalog.get(name, (200, catalog_of(name, "chat", "gpt-4o", 0))))
+            return
         self.server.asked = f"https://{self.headers['Host']}{self.path}"
         self.reply(*self.server.response)
+
+
+def catalog_of(name, kind, model, price):
+    cost = {"video": {"output": {"unit": "second", "price": price}}}
+    return {"id": name, "models": {model: {"id": model, "type": kind, "cost": cost}}}
 
 
 def payonce(*words, status=0, **variables):
@@ -80,9 +89,25 @@ def days_ago(days):
 class Case(TestCase):
     def setUp(self):
         LIST.unlink(missing_ok=True)
+        source.catalog = {}
 
 
 class Import(Case):
+    def test_the_catalog_fills_gaps_and_lowers_nothing_unasked(self):
+        publish({"gpt-77": (1, 2)})
+        for price, words, expected in (0.2, [], 0.2), (0.3, [], 0.3), (0.1, [], 0.3), (0.1, ["--yes"], 0.1):
+            source.catalog = {"xai": (200, catalog_of("xai", "video", "new", price)), "groq": (404, "")}
+            self.assertIn("groq.json does not exist", payonce("prices", "import", *words))
+            self.assertIn(f"about={expected}*", entry("new", provider="xai"))
+
+    def test_a_bad_catalog_changes_none_of_its_prices(self):
+        publish({"gpt-77": (1, 2)})
+        for bad in (500, ""), (200, "<html>"), (200, catalog_of("openai", "video", "new", 1)):
+            source.catalog = {"minimax": (200, catalog_of("minimax", "video", "new", 1)), "xai": bad}
+            self.assertRegex(payonce("prices", "import"), "(?s)xai.json.*no price of models.dev was changed")
+            self.assertIsNone(entry("new", provider="minimax"))
+            self.assertIsNotNone(entry("gpt-77"))
+
     def test_only_a_confirmation_lowers_a_price(self):
         before = entry("gpt-4o")
         publish({"gpt-4o": (1, 2), "gpt-5.4": (20, 1), "gpt-77": (20, 100)})
@@ -131,8 +156,8 @@ class Import(Case):
         before = entry("gpt-4")
         publish({"gpt-4": (30, 60), "gpt-5.4": (20, 100)})
         payonce("prices", "import")
-        self.assertEqual(entry("gpt-4"), before)
-        self.assertNotIn("tier=", entry("gpt-5.4"))
+        self.assertEqual(entry("gpt-4").splitlines()[1:], before.splitlines()[1:])
+        self.assertIn("\ttier=flex in=10/M", entry("gpt-5.4"))
 
     def test_an_alias_lowers_nothing(self):
         before = entry("gpt-4o")
@@ -297,6 +322,21 @@ class Instance(Case):
             paste(renewal)
         self.assertIn("$0.40 spent", batch(*words))
 
+    def test_the_advice_for_a_clip(self):
+        publish({"gpt-79": (200, 200)})
+        source.catalog = {"minimax": (200, catalog_of("minimax", "video", "MiniMax-H77", 0.1))}
+        vendor = Scripted(lambda _: (400, JSON, {"type": "error", "error": {"type": "bad_request_error"}}))
+        (site.top / "clip.conf").write_text(f'provider minimax {{ base = "{vendor.url}" }}\n')
+        words = "minimax", "clip", ["a fox"], "--model=MiniMax-H77", "--max-spend=5", "--settings=clip.conf"
+        said = batch(*words, status=1, MINIMAX_API_KEY="made-up")
+        self.assertIn("prices import", said)
+        self.assertNotIn("prices set", said)
+        for _ in range(2):
+            paste(commands(said)[0])
+        self.assertFalse([request for request in vendor.seen if request.body])
+        batch(*words, status=1, MINIMAX_API_KEY="made-up")
+        self.assertEqual(len([request for request in vendor.seen if request.body]), 1)
+
     def test_the_advice_for_a_picture_model(self):
         """Each picture has 1,000 tokens at $60 for a million.  The model's text would cost $3."""
         part = {"inlineData": {"mimeType": "image/png", "data": "iVBORw0KGgo="}}
@@ -403,5 +443,6 @@ if __name__ == "__main__":
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(site.top / "cert", site.top / "key")
         source = Server(SourceHandler).start()
+        source.catalog = {}
         site.environment |= {"https_proxy": source.url, "no_proxy": "127.0.0.1", "SSL_CERT_FILE": site.top / "cert"}
         unittest.main(warnings="ignore")

@@ -8,9 +8,12 @@
 #include <string.h>
 
 #include "frontend/cli/cmd/cmd.h"
+#include "frontend/cli/prices/apply.h"
 #include "frontend/cli/prices/decreases.h"
 #include "frontend/cli/prices/import.h"
 #include "frontend/cli/prices/merge.h"
+#include "frontend/cli/prices/models_dev.h"
+#include "frontend/cli/prices/tiers.h"
 #include "frontend/instance/instance.h"
 #include "frontend/lib/advice/again.h"
 #include "frontend/lib/command/exchange.h"
@@ -24,6 +27,7 @@
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "common/process/secret.h"
+#include "provider/json.h"
 #include "provider/price/user_rates.h"
 #include "common/scope.h"
 #include "common/text.h"
@@ -32,6 +36,7 @@
 
 #define DEFAULT_SOURCE	"https://raw.githubusercontent.com/pydantic/" \
 			"genai-prices/main/prices/new_data/v2/data.json"
+#define CATALOG_SOURCE	"https://models.dev/experimental/v2.0/providers/"
 
 enum { SOURCE_MAX = 16 << 20 };
 
@@ -41,7 +46,8 @@ struct import_options {
 };
 
 static const char	formats[] = "give the data.json of genai-prices, a "
-			    "response of fal's pricing API, or the word fal";
+			    "provider of models.dev, a response of fal's "
+			    "pricing API, or the word fal";
 
 /* A proxy that inspects TLS needs the certificates that the user has named. */
 static const char *
@@ -53,27 +59,99 @@ find_certificates(const struct provider *p)
 	    NULL });
 }
 
-/* A request with a provider's key follows no redirect. */
+/*
+ * A request with a provider's key follows no redirect.  PO_ENOENT is a 404.
+ * After any failure, x->error says why.
+ */
+static int
+fetch(const struct cli *cli, const struct provider *p, struct exchange *x,
+    struct buf *body)
+{
+	x->timeout_s = 60;
+	x->is_download = true;
+	x->may_redirect = p == NULL;
+	x->ca_file = find_certificates(p);
+	if (p != NULL && models_has_service(cli))
+		x->proxy = proxy_for(p, x->url);
+
+	const CURLcode code = exchange_run(x, body);
+
+	if (code == CURLE_OK)
+		return 0;
+	if (code == CURLE_WRITE_ERROR)
+		(void)strlcpy(x->error, "it exceeds 16 MiB", sizeof(x->error));
+	return x->status == 404 ? PO_ENOENT : PO_EIO;
+}
+
 static int
 download(struct cli *cli, const struct provider *p, const char *url,
     char **headers, struct buf *body)
 {
-	struct exchange x = { .url = url, .headers = headers, .timeout_s = 60,
-	    .is_download = true, .may_redirect = p == NULL,
-	    .ca_file = find_certificates(p) };
+	struct exchange x = { .url = url, .headers = headers };
+	const int rc = fetch(cli, p, &x, body);
 
-	if (p != NULL && models_has_service(cli))
-		x.proxy = proxy_for(p, url);
+	if (rc != 0 && (rc != PO_ENOENT || p == NULL))
+		cli_fail(cli, "no price was changed", "cannot download %s: %s",
+		    url, x.error);
+	return rc;
+}
 
-	const CURLcode code = exchange_run(&x, body);
+/* Appends one provider of models.dev; false if none of them is to be used. */
+static bool
+add_catalog_provider(struct cli *cli, struct slice id, struct import *im)
+{
+	static const char next[] = "no price of models.dev was changed; those "
+	    "of genai-prices still apply";
+	SCOPED_TEXT char *name = mem_printf("%.*s", (int)id.len, id.at);
+	SCOPED_TEXT char *url = mem_printf(CATALOG_SOURCE "%s.json", name);
+	SCOPED_BUF struct buf text = { .max = SOURCE_MAX };
+	SCOPED_BUF struct buf json = { .max = (size_t)3 * SOURCE_MAX };
+	struct exchange x = { .url = url };
+	const int rc = fetch(cli, NULL, &x, &text);
 
-	if (code == CURLE_OK)
-		return 0;
-	if (p != NULL && x.status == 404)
-		return PO_ENOENT;
-	cli_fail(cli, "no price was changed", "cannot download %s: %s", url,
-	    code == CURLE_WRITE_ERROR ? "it exceeds 16 MiB" : x.error);
-	return PO_EIO;
+	/* One provider that has been renamed must not stop the others. */
+	if (rc == PO_ENOENT) {
+		cli_fail(cli, NULL, "%s does not exist, so its prices stay as "
+		    "they are", url);
+		return true;
+	}
+	if (rc != 0) {
+		cli_fail(cli, next, "cannot download %s: %s", url, x.error);
+		return false;
+	}
+	im->rc = jtext_clean(buf_text(&text), buf_left(&text), &json);
+	if (im->rc == 0 && !jtext_is(json_at(jtext_of(&json), "id"), name))
+		im->rc = PO_EINVAL;
+	if (im->rc == 0)
+		models_dev_import(im, jtext_of(&json));
+	if (im->rc != 0)
+		cli_fail(cli, next, "%s does not have the format that this "
+		    "release reads", url);
+	return im->rc == 0;
+}
+
+static void
+import_done(struct import *im)
+{
+	buf_done(&im->timed);
+	buf_done(&im->list);
+}
+
+/* Appends all that the provider files map from models.dev, or nothing. */
+static void
+add_catalog(struct cli *cli, struct import *im)
+{
+	SCOPED(import_done) struct import catalog = { .conf = im->conf,
+	    .date = im->date, .list.max = PRICELIST_MAX - buf_left(&im->list) };
+
+	for (struct catalog_rule rule = {}; models_dev_next(im->conf, &rule);)
+		if (models_dev_is_first(im->conf, &rule) &&
+		    !add_catalog_provider(cli, pricelist_attribute(rule.text,
+		    "id"), &catalog))
+			return;
+	buf_puts(&im->list, buf_text(&catalog.list));
+	im->models += catalog.models;
+	im->skipped += catalog.skipped;
 }
 
 static int
@@ -87,8 +165,14 @@ convert(struct cli *cli, const char *name, const struct buf *text,
 		cli_fail(cli, formats, "%s is not complete JSON", name);
 		return rc;
 	}
-	import_json(im, jtext_of(&json));
-	if (im->rc == PO_ERANGE)
+	if (models_dev_is_source(jtext_of(&json)))
+		models_dev_import(im, jtext_of(&json));
+	else
+		import_json(im, jtext_of(&json));
+	if (im->rc == PO_EINVAL)
+		cli_fail(cli, formats, "%s does not have the format of "
+		    "models.dev that this release reads", name);
+	else if (im->rc == PO_ERANGE)
 		cli_fail(cli, formats, "%s: a price is negative or not a "
 		    "number", name);
 	else if (im->rc != 0)
@@ -277,8 +361,8 @@ prices_open(const struct cli *cli, const struct conf *conf, bool is_dry,
 }
 
 int
-prices_save(const struct cli *cli, const struct pricefile *f, const char *text,
-    bool is_dry)
+prices_save(struct cli *cli, const struct conf *conf, const struct pricefile *f,
+    const char *text, bool is_dry)
 {
 	if (is_dry) {
 		if (!cli->is_json)
@@ -295,13 +379,13 @@ prices_save(const struct cli *cli, const struct pricefile *f, const char *text,
 	if (models_has_service(cli) && !is_for_service(cli))
 		rc = pricefile_copy(cli, instance_chosen_state(), text,
 		    &is_changed);
-	if (rc != 0 || cli->is_json)
+	if (rc != 0)
 		return rc;
-	(void)printf("wrote %s\n", f->path);
+	if (!cli->is_json)
+		(void)printf("wrote %s\n", f->path);
 	if (is_for_service(cli))
-		(void)puts("This is the service's list; `payonce reload` "
-		    "applies it.");
-	else
+		return prices_apply(cli, conf);
+	if (!cli->is_json)
 		(void)puts("Your runs and batches with --real-money use it "
 		    "from their next start.");
 	return 0;
@@ -337,7 +421,19 @@ refuse_size(const struct cli *cli)
 }
 
 static int
-save(const struct cli *cli, const struct conf *conf, struct import *im,
+keep_tiers(struct import *im)
+{
+	SCOPED_BUF struct buf whole = { .max = PRICELIST_MAX };
+	const int rc = tiers_keep(slice_of(buf_text(&im->list)), &whole);
+
+	if (rc != 0)
+		return rc;
+	buf_reset(&im->list);
+	return buf_puts(&im->list, buf_text(&whole));
+}
+
+static int
+save(struct cli *cli, const struct conf *conf, struct import *im,
     const struct import_options *o, bool may_lower)
 {
 	SCOPED(pricefile_close) struct pricefile file = { .lock_fd = -1 };
@@ -348,6 +444,8 @@ save(const struct cli *cli, const struct conf *conf, struct import *im,
 
 	if (rc != 0)
 		return rc;
+	if (keep_tiers(im) != 0)
+		return refuse_size(cli);
 	if (!may_lower && confirm_decreases(cli, o, file.text, im, &kept) != 0)
 		return refuse_size(cli);
 	if (prices_remove_fal(cli, file.text, slice_of(buf_text(&im->timed)),
@@ -359,7 +457,7 @@ save(const struct cli *cli, const struct conf *conf, struct import *im,
 	if (!cli->is_json)
 		(void)printf("models read: %zu, new or changed: %zu, without a "
 		    "price: %zu\n", im->models, changed + removed, im->skipped);
-	rc = prices_save(cli, &file, buf_text(&merged), o->is_dry);
+	rc = prices_save(cli, conf, &file, buf_text(&merged), o->is_dry);
 	if (rc != 0 || kept == 0)
 		return rc;
 
@@ -479,13 +577,6 @@ advise_estimate(const struct cli *cli, struct slice models)
 	}
 }
 
-static void
-import_done(struct import *im)
-{
-	buf_done(&im->timed);
-	buf_done(&im->list);
-}
-
 static int
 import(struct cli *cli, const struct conf *conf, int argc, char **argv,
     const struct import_options *o)
@@ -496,7 +587,7 @@ import(struct cli *cli, const struct conf *conf, int argc, char **argv,
 		return cli_usage(cli, "--date: %s", day.error);
 	day.text[10] = '\0';
 
-	SCOPED(import_done) struct import im = { .date = day.text,
+	SCOPED(import_done) struct import im = { .conf = conf, .date = day.text,
 	    .list.max = PRICELIST_MAX, .timed.max = PRICELIST_MAX };
 	char usual[] = DEFAULT_SOURCE;
 	int rc;
@@ -507,6 +598,8 @@ import(struct cli *cli, const struct conf *conf, int argc, char **argv,
 		rc = load(cli, conf, 1, (char *[]){ usual }, &im);
 	if (rc != 0)
 		return EXIT_CODE_FAILED;
+	if (argc == 0)
+		add_catalog(cli, &im);
 	if (!o->is_printed)
 		rc = save(cli, conf, &im, o, argc > 0 || o->is_yes);
 	else if (fputs(buf_text(&im.list), stdout) < 0)

@@ -23,14 +23,14 @@ void	prices_show(const struct cli *, const struct conf_provider *,
 /* Opens the list that this command changes: the service's, or the user's. */
 int	prices_open(const struct cli *, const struct conf *, bool is_dry,
 	    struct pricefile *ret);
-/* Writes it, and says which list that is and when it applies. */
-int	prices_save(const struct cli *, const struct pricefile *,
+/* Writes it, reloads a service's host, and says where the list applies. */
+int	prices_save(struct cli *, const struct conf *, const struct pricefile *,
 	    const char *text, bool is_dry);
 
 /* prices_set.c */
 
 /* argv is [PROVIDER] MODEL. */
-int	prices_set(const struct cli *, struct conf *, int argc, char **argv,
+int	prices_set(struct cli *, struct conf *, int argc, char **argv,
 	    const struct rate_options *, bool is_dry);
 
 #endif

@@ -24,7 +24,7 @@ static const char *const rate_names[][2] = { { "in", "--input" },
     { "write", "--cache-write" } };
 
 struct setting {
-	const struct cli		*cli;
+	struct cli			*cli;
 	const struct conf_provider	*api;
 	const char			*model;
 	struct buf			 block;		/* empty to remove */
@@ -267,7 +267,7 @@ apply(const struct setting *s, struct conf *conf, bool is_dry)
 		cli_fail(s->cli, NULL, "%s has no rates of yours for %s at %s",
 		    file.path, s->model, s->api->desc->name);
 	else
-		rc = prices_save(s->cli, &file, buf_text(&list), is_dry);
+		rc = prices_save(s->cli, conf, &file, buf_text(&list), is_dry);
 	if (rc != 0)
 		return rc;
 	prices_show(s->cli, s->api, s->model);
@@ -276,7 +276,7 @@ apply(const struct setting *s, struct conf *conf, bool is_dry)
 }
 
 int
-prices_set(const struct cli *cli, struct conf *conf, int argc, char **argv,
+prices_set(struct cli *cli, struct conf *conf, int argc, char **argv,
     const struct rate_options *o, bool is_dry)
 {
 	struct setting s = { .cli = cli, .block.max = PRICELIST_MAX,

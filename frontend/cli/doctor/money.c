@@ -13,6 +13,7 @@
 #include "frontend/lib/vendors/models.h"
 #include "conf/conf.h"
 #include "common/choice.h"
+#include "provider/price/catalog.h"
 #include "provider/price/user_rates.h"
 #include "provider/price/retirement.h"
 #include "common/scope.h"
@@ -33,8 +34,8 @@ check_age(struct doctor *d, struct slice vendor)
 {
 	const time_t limit = time(NULL) - RENEWAL_DAYS * 86400L;
 	const struct slice name = pricelist_name(vendor);
-	const bool is_genai = slice_is(pricelist_attribute(vendor, "source"),
-	    "genai-prices");
+	const bool is_importable = catalog_is_block(vendor) ||
+	    slice_is(pricelist_attribute(vendor, "source"), "genai-prices");
 	const char *date = pricelist_attribute(vendor, "date").at;
 	struct slice rest = slice_of(d->conf->prices), block;
 	char oldest[11];
@@ -44,7 +45,7 @@ check_age(struct doctor *d, struct slice vendor)
 		const char *other = pricelist_attribute(block, "date").at;
 
 		if (slice_equal(pricelist_name(block), name) &&
-		    is_genai && strncmp(other, date, 10) > 0)
+		    is_importable && strncmp(other, date, 10) > 0)
 			date = other;
 	}
 	(void)strftime(oldest, sizeof(oldest), "%F", gmtime_r(&limit, &tm));
@@ -61,7 +62,7 @@ check_age(struct doctor *d, struct slice vendor)
 
 	if (slice_is(name, "fal"))
 		next = "payonce prices import fal";
-	else if (!is_genai)
+	else if (!is_importable)
 		next = "compare `payonce prices` with the vendor's page, and "
 		    "set cost.rates";
 	doctor_say(d, HEALTH_WARN, "prices", next, "the price list for %.*s is "

@@ -13,6 +13,7 @@
 #include "common/scope.h"
 #include "frontend/cli/prices/merge.h"
 #include "provider/parts.h"
+#include "provider/price/catalog.h"
 #include "provider/price/pricing.h"
 #include "provider/price/usage.h"
 
@@ -203,6 +204,64 @@ comparison_done(struct comparison *c)
 	buf_done(&c->maxima);
 }
 
+/* The factor that begins a formula, which is the price of one unit. */
+static double
+unit_price(struct slice formula)
+{
+	char text[DECIMAL_MAX];
+
+	slice_copy(slice_until(&formula, '*'), text, sizeof(text));
+	return pricelist_number(text);
+}
+
+/* A line's conditions on the request, which precede its prices. */
+static struct slice
+conditions_of(struct slice line)
+{
+	struct slice rest = line, word;
+
+	while ((word = slice_word(&rest)).len > 0 && word.at[0] == '/')
+		continue;
+	return (struct slice){ line.at, (size_t)(word.at - line.at) };
+}
+
+/* A catalog entry's price under a line's conditions, or else its highest. */
+static double
+unit_price_like(struct slice entry, struct slice like)
+{
+	(void)slice_line(&entry);
+
+	double price = unit_price(pricelist_attribute(entry, "about"));
+
+	while (entry.len > 0) {
+		const struct slice line = slice_line(&entry);
+
+		if (slice_equal(conditions_of(line), conditions_of(like)))
+			price = unit_price(pricelist_attribute(line, "about"));
+	}
+	return price;
+}
+
+/* No formula gives the greater of two, so a decrease keeps the old entry. */
+static void
+compare_formulas(struct comparison *c)
+{
+	struct slice rest = c->new;
+
+	c->has_increase = false;
+	(void)slice_line(&rest);
+	while (rest.len > 0 && c->decrease[0] == '\0') {
+		const struct slice line = slice_line(&rest);
+		const double old = unit_price_like(c->old, line);
+		const double new =
+		    unit_price(pricelist_attribute(line, "about"));
+
+		if (new < old)
+			(void)snprintf(c->decrease, sizeof(c->decrease),
+			    "%g for a unit would be %g", old, new);
+	}
+}
+
 /* Compares an entry with the one in use for a name. */
 static void
 compare(const struct filter *f, struct slice name, struct slice entry,
@@ -235,6 +294,9 @@ compare(const struct filter *f, struct slice name, struct slice entry,
 		compare_at(c, at);
 	}
 	c->is_incomplete |= buf_status(&c->maxima) != 0;
+	if (catalog_is_block(f->block) &&
+	    pricelist_formula_kind(c->old) == FORMULA_ABOUT)
+		compare_formulas(c);
 	if (c->old.at != NULL && c->decrease[0] == '\0' && (c->is_incomplete ||
 	    pricelist_formula_kind(c->old) > pricelist_formula_kind(c->new)))
 		(void)strlcpy(c->decrease, "its prices cannot be compared",
@@ -302,8 +364,6 @@ filter_entry(struct filter *f, struct slice entry)
 static void
 filter_block(struct filter *f)
 {
-	const struct slice shipped = prices_namesake(
-	    slice_of(pricelist_shipped), "vendor", f->block);
 	const struct slice old = prices_namesake(f->imported, "vendor",
 	    f->block);
 	struct slice rest = f->block, entry = slice_line(&rest);
@@ -313,8 +373,7 @@ filter_block(struct filter *f)
 	while (buf_status(f->out) == 0 &&
 	    pricelist_next(&rest, "model", &entry))
 		if (prices_namesake(old, "model", entry).at != NULL ||
-		    !slice_equal(prices_namesake(shipped, "model", entry),
-		    entry))
+		    !slice_equal(prices_converted(f->block, entry), entry))
 			filter_entry(f, entry);
 }
 

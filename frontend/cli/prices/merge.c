@@ -7,8 +7,11 @@
  */
 #include "frontend/cli/prices/merge.h"
 
+#include <stdcountof.h>
+
 #include "common/buf.h"
 #include "common/jout.h"
+#include "common/mem.h"
 #include "common/scope.h"
 
 void
@@ -49,6 +52,24 @@ prices_namesake(struct slice text, const char *keyword, struct slice like)
 	return (struct slice){ 0 };
 }
 
+struct slice
+prices_converted(struct slice block, struct slice entry)
+{
+	const struct slice vendor = pricelist_name(block);
+	SCOPED_TEXT char *name = mem_printf("%.*s-superseded", (int)vendor.len,
+	    vendor.at);
+	const struct slice *blocks[] = {
+		pricelist_next_block(slice_of(name), NULL),
+		pricelist_next_block(vendor, NULL)
+	};
+	struct slice found = {};
+
+	for (size_t i = 0; i < countof(blocks) && found.at == NULL; i++)
+		if (blocks[i] != NULL)
+			found = prices_namesake(*blocks[i], "model", entry);
+	return found;
+}
+
 static void
 print_change(const struct cli *cli, struct slice vendor, struct slice before,
     struct slice after)
@@ -78,8 +99,6 @@ static void
 merge_vendor(const struct cli *cli, struct slice old, struct slice new,
     struct buf *out, size_t *changed)
 {
-	const struct slice shipped = prices_namesake(
-	    slice_of(pricelist_shipped), "vendor", new);
 	const bool is_fal = slice_is(pricelist_name(new), "fal");
 	struct slice rest = new, model = slice_line(&rest);
 
@@ -92,7 +111,7 @@ merge_vendor(const struct cli *cli, struct slice old, struct slice new,
 			base = pricelist_shipped_entry("fal",
 			    pricelist_name(model));
 		else
-			base = prices_namesake(shipped, "model", model);
+			base = prices_converted(new, model);
 		if (before.at == NULL)
 			before = base;
 		if (!slice_equal(before, model) &&

@@ -26,5 +26,7 @@ void	prices_print_json(const struct prices_member *);
 /* The block in text that has the same name as like. */
 struct slice	prices_namesake(struct slice text, const char *keyword,
 		    struct slice like);
+/* This entry of a source's block as it was when the shipped list was made. */
+struct slice	prices_converted(struct slice block, struct slice entry);
 
 #endif

@@ -98,13 +98,31 @@ fail_write(const struct cli *cli, const char *path, const char *why)
 	return EXIT_CODE_FAILED;
 }
 
+/*
+ * Where the configuration is read-only, as in the container, the list is a link
+ * to a file that need not exist yet.
+ */
+static void
+follow_link(const char *path, char ret[PATH_MAX])
+{
+	char target[PATH_MAX] = "";
+
+	if (readlink(path, target, sizeof(target) - 1) <= 0) {
+		(void)strlcpy(ret, path, PATH_MAX);
+		return;
+	}
+	(void)snprintf(ret, PATH_MAX, "%.*s",
+	    target[0] == '/' ? 0 : (int)(basename(path) - path), path);
+	(void)strlcat(ret, target, PATH_MAX);
+}
+
 int
 pricefile_open(const struct cli *cli, const char *path, bool is_read_only,
     struct pricefile *f)
 {
 	*f = (struct pricefile){ .lock_fd = -1 };
 	if (path != NULL)
-		(void)strlcpy(f->path, path, sizeof(f->path));
+		follow_link(path, f->path);
 	else if (!statedir_path(CONF_PRICES, f->path))
 		return cli_usage(cli, "without HOME, set XDG_STATE_HOME to the "
 		    "directory that is to have the price list");

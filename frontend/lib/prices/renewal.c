@@ -9,6 +9,7 @@
 #include "common/scope.h"
 #include "conf/conf.h"
 #include "provider/parts.h"
+#include "provider/price/catalog.h"
 #include "provider/price/user_rates.h"
 
 static const struct provider *
@@ -26,6 +27,15 @@ static bool
 is_fal(const struct provider *p)
 {
 	return p != NULL && slice_is(provider_vendor(p), "fal");
+}
+
+/* Whether `prices set` may apply, as it does to a provider that is unknown. */
+static bool
+may_have_tokens(const struct renewal *r)
+{
+	const struct provider *p = find_provider(r);
+
+	return p == NULL || p->cost.format != NULL;
 }
 
 static bool
@@ -79,7 +89,8 @@ renewal_is_needed(const struct renewal *r)
 	const struct provider	*p = find_provider(r);
 	struct slice		 block;
 
-	return p != NULL && (p->cost.format != NULL || is_fal(p)) &&
+	return p != NULL &&
+	    (p->cost.format != NULL || is_fal(p) || catalog_covers(p)) &&
 	    !has_fixed_price(p, r->model) &&
 	    provider_listing(p, r->model, &block).at == NULL;
 }
@@ -89,7 +100,7 @@ renewal_advise(const struct renewal *r)
 {
 	print_import(r, "  If the model is new, import the current prices, and "
 	    "repeat this command:\n    ");
-	if (!is_fal(find_provider(r)))
+	if (may_have_tokens(r))
 		print_set(r, "\n  Or replace each USD by the vendor's price "
 		    "for a million tokens.  If the\n  model's pictures, sound "
 		    "or video have a higher output price, give that:\n    ");
@@ -125,7 +136,7 @@ renewal_advise_briefly(const struct renewal *list, size_t count)
 	if (count == 0)
 		return 0;
 	for (const struct renewal *r = list; r < list + count; r++)
-		has_tokens |= !is_fal(find_provider(r));
+		has_tokens |= may_have_tokens(r);
 	(void)fputs("  Import the current prices", list->out);
 	if (has_tokens)
 		(void)fputs(", or set the model's highest prices for a "
@@ -133,7 +144,7 @@ renewal_advise_briefly(const struct renewal *list, size_t count)
 	(void)fputs(". Then repeat the command:\n", list->out);
 	lines = list_imports(list, count);
 	for (const struct renewal *r = list; r < list + count; r++)
-		if (!is_fal(find_provider(r))) {
+		if (may_have_tokens(r)) {
 			print_set(r, "    ");
 			(void)fputc('\n', r->out);
 			lines++;
@@ -147,7 +158,7 @@ renewal_note_missing(const struct renewal *r, const char *prefix)
 	(void)fputs(prefix, r->out);
 	print_model(r);
 	print_import(r, " is not in the price list; try `");
-	if (!is_fal(find_provider(r)))
+	if (may_have_tokens(r))
 		print_set(r, "`, or give its rates for a million tokens, with "
 		    "its highest output rate, in `");
 	(void)fputs("`\n", r->out);
@@ -164,16 +175,16 @@ is_recent(struct slice block)
 	    time(NULL) / 86400 - day <= RENEWAL_DAYS;
 }
 
-/* fal's API renews its own prices, and genai-prices those of tokens. */
+/* fal's API renews its own prices, and the usual import the others it has. */
 static bool
 is_source_of(struct slice imported, const struct provider *p,
-    bool has_token_rates)
+    bool is_importable)
 {
 	if (user_rates_is_block(imported))
 		return false;
 	if (slice_is(pricelist_name(imported), "fal"))
 		return is_fal(p);
-	return has_token_rates;
+	return is_importable;
 }
 
 bool
@@ -182,7 +193,7 @@ renewal_note_age(const struct renewal *r, const char *prefix)
 	const struct provider	*p = find_provider(r);
 	struct slice		 block = { 0 }, rest, imported, entry = { 0 };
 	struct rates		 rates;
-	bool			 has_token_rates;
+	bool			 is_importable;
 
 	if (p != NULL && !has_fixed_price(p, r->model))
 		entry = provider_listing(p, r->model, &block);
@@ -190,18 +201,19 @@ renewal_note_age(const struct renewal *r, const char *prefix)
 		return false;
 	pricelist_rates(entry, &(struct rate_query){ .time_s = time(NULL),
 	    .tier = "" }, &rates);
-	has_token_rates = rates_number(&rates, "in") >= 0;
+	is_importable = rates_number(&rates, "in") >= 0 ||
+	    catalog_is_block(block);
 	rest = slice_of(r->conf->prices);
 	while (pricelist_next(&rest, "vendor", &imported))
 		if (is_recent(imported) &&
-		    is_source_of(imported, p, has_token_rates))
+		    is_source_of(imported, p, is_importable))
 			return false;
 	(void)fprintf(r->out, "%sthe limit relies on prices of %.10s, over %d "
 	    "days old; ", prefix, pricelist_attribute(block, "date").at,
 	    RENEWAL_DAYS);
 	if (user_rates_is_block(block)) {
 		print_set(r, "renew them with `");
-	} else if (has_token_rates || is_fal(p)) {
+	} else if (is_importable || is_fal(p)) {
 		print_import(r, "renew them with `");
 	} else {
 		print_verb(r, "compare the vendor's page with `");

@@ -111,6 +111,20 @@ BEGIN
 	RETURN p_value ~* '^(auto|-1(\.0*)?)$';
 END $$;
 
+-- The length of a song's parts, as in provider/price/formula.c.  NULL if one has none.
+CREATE OR REPLACE FUNCTION payonce.parts_ms(p_parts jsonb) RETURNS numeric
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	IF jsonb_typeof(p_parts) <> 'array' THEN
+		RETURN NULL;
+	END IF;
+	RETURN (SELECT CASE WHEN every((n.ms > 0) IS TRUE) THEN sum(n.ms) END
+	      FROM jsonb_array_elements(p_parts) p, coalesce(
+		substring(p->>'duration_ms', '^[0-9]{1,9}$')::int,
+		substring(p #>> '{range,end_ms}', '^[0-9]{1,9}$')::int - coalesce(
+		    substring(p #>> '{range,start_ms}', '^[0-9]{1,9}$')::int, 0)) n(ms));
+END $$;
+
 -- As provider/price/formula.c, for estimates before a worker has seen the task.
 -- NULL: the input lacks a factor.  No input may raise an error.
 CREATE OR REPLACE FUNCTION payonce.formula(p_formula text, p_input jsonb)
@@ -149,6 +163,7 @@ BEGIN
 			    WHEN v_path[1] = '' THEN CASE
 				WHEN v_text ~ '^[0-9]{1,6}(\.[0-9]{1,20})?s?$'
 				THEN ceil(rtrim(v_text, 's')::numeric) END
+			    WHEN v_path[1] = 'milliseconds:' THEN payonce.parts_ms(v)
 			    -- An object refers to another step's text.
 			    WHEN v_path[1] <> 'megapixels:' THEN CASE
 				WHEN jsonb_typeof(v) = 'string'

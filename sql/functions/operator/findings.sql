@@ -328,6 +328,27 @@ BEGIN
 	  FROM payonce.account_failures() a;
 END $$;
 
+-- The command that imports the price for which this task waits, or NULL.  Only a provider
+-- with fal's price list has names that begin with "fal-ai/", and fal is asked for each model.
+CREATE OR REPLACE FUNCTION payonce.price_command(t payonce.generation_task) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF t.wait_cause IS DISTINCT FROM 'no_price' OR t.model IS NULL
+	    OR (payonce.list_entry(t.provider, t.model)).rules <> '{}' THEN
+		RETURN NULL;
+	END IF;
+	IF NOT EXISTS (SELECT FROM payonce.list_price l
+	    WHERE l.provider = t.provider AND l.model LIKE 'fal-ai/%') THEN
+		RETURN 'payonce prices import';
+	END IF;
+	-- Such a name would be an option, or would break the line.
+	IF t.model ~ '^-|[[:cntrl:]]' THEN
+		RETURN NULL;
+	END IF;
+	RETURN format('payonce prices import %s %s', payonce.shell_word(t.provider),
+	    payonce.shell_word(t.model));
+END $$;
+
 -- Orders for which a limit has no room today.  The limit of one customer or one run does its job,
 -- and is a notice.  A request that a limit cannot count waits for the operator.  Only 1000
 -- deferred tasks are read, and 100 of each customer, so that one backlog hides no other.
@@ -365,15 +386,18 @@ BEGIN
 		CASE WHEN s.is_alarm THEN 'a limit that will not admit them today'
 		    ELSE 'the limit of a customer or job' END),
 	    format('Task %s: %s', s.task, f.detail),
-	    'if they should go on, change the limit as that says. To see the limits', 'payonce budget'
+	    CASE WHEN i.command IS NULL
+		THEN 'if they should go on, change the limit as that says. To see the limits'
+		ELSE 'if the model is new, import the current prices on each host' END,
+	    coalesce(i.command, 'payonce budget')
 	  FROM (SELECT w.kind, w.wait_cause <> 'limit' OR num_nonnulls(b.customer, b.job_id) = 0
-			AS is_alarm, sum(w.tasks)::bigint AS tasks, min(w.task) AS task,
-		    min(w.since) AS since
+			AS is_alarm, sum(w.tasks)::bigint AS tasks, min(w.since) AS since,
+		    coalesce(min(w.task) FILTER (WHERE w.wait_cause = 'no_price'), min(w.task)) AS task
 		  FROM waiting w JOIN payonce.budget b ON b.name = w.wait_budget
 		 WHERE w.wait_cause IN ('no_price', 'currency') OR (w.wait_cause = 'limit'
 		   AND payonce.period_end(b.per) > payonce.period_end('day'))
 		 GROUP BY 1, 2) s
-	  JOIN payonce.generation_task f ON f.id = s.task;
+	  JOIN payonce.generation_task f ON f.id = s.task, payonce.price_command(f) i(command);
 END $$;
 
 -- finding is a code, and subject the kind or host that it is about, or NULL.  A finding that is
