@@ -47,6 +47,7 @@ static void	read_budgets(struct parse *main, struct conf *conf);
 static void	read_budget(struct parse *p, cfg_t *sec,
 		    struct conf_budget *b);
 static void	read_scope(struct parse *p, cfg_t *sec, struct conf_budget *b);
+static void	check_budgets(struct parse *main, const struct conf *conf);
 static void	check_estimates(struct parse *p, const struct conf *conf,
 		    const struct conf_budget *b, int line);
 static bool	has_limit_in(const struct conf *conf,
@@ -85,10 +86,18 @@ default_stop_timeout_s(const struct conf *conf)
 	return longest_s + STOP_SAVE_S;
 }
 
+struct load_options {
+	const char	*draft;
+	struct snapshot	*snapshot;
+	bool		 allows_unpriced;
+};
+
 static int
-load(const char *path, const char *draft, struct snapshot *snapshot,
-    struct conf **ret, char **ret_error)
+load(const char *path, struct load_options o, struct conf **ret,
+    char **ret_error)
 {
+	const char *draft = o.draft;
+	struct snapshot *snapshot = o.snapshot;
 	const bool is_inherited = snapshot != NULL && snapshot->is_inherited;
 	struct problems problems;
 	struct parse p = { 0 };
@@ -113,6 +122,8 @@ load(const char *path, const char *draft, struct snapshot *snapshot,
 		providers_read(&p, draft, conf);
 		read_kinds(&p, conf);
 		read_budgets(&p, conf);
+		if (!o.allows_unpriced)
+			check_budgets(&p, conf);
 		prefix_assign(conf);
 		unlisted_add_kinds(&p, conf);
 		read_pass(&p, conf);
@@ -140,16 +151,25 @@ conf_load(const char *path, struct conf **ret, char **ret_error)
 
 	*ret_error = NULL;
 	if (rc == 0)
-		rc = load(path, NULL, snapshot, ret, ret_error);
+		rc = load(path, (struct load_options){ .snapshot = snapshot },
+		    ret, ret_error);
 	snapshot_free(&snapshot);
 	return rc;
+}
+
+int
+conf_load_unpriced(const char *path, struct conf **ret, char **ret_error)
+{
+	return load(path, (struct load_options){ .allows_unpriced = true },
+	    ret, ret_error);
 }
 
 int
 conf_load_draft(const char *path, const char *draft, struct conf **ret,
     char **ret_error)
 {
-	return load(path, draft, NULL, ret, ret_error);
+	return load(path, (struct load_options){ .draft = draft }, ret,
+	    ret_error);
 }
 
 int
@@ -160,7 +180,8 @@ conf_load_recorded(const char *path, struct conf **ret,
 
 	*ret_error = NULL;
 	if ((*ret_snapshot = snapshot_new()) != NULL &&
-	    (rc = load(path, NULL, *ret_snapshot, ret, ret_error)) != 0)
+	    (rc = load(path, (struct load_options){ .snapshot = *ret_snapshot },
+	    ret, ret_error)) != 0)
 		snapshot_free(ret_snapshot);
 	return rc;
 }
@@ -756,7 +777,12 @@ read_budgets(struct parse *main, struct conf *conf)
 		match_provider(conf, conf->budgets[i].provider,
 		    line_of(main, sec, "of"));
 	}
-	for (i = 0; i < count; i++)
+}
+
+static void
+check_budgets(struct parse *main, const struct conf *conf)
+{
+	for (unsigned int i = 0; i < conf->nbudgets; i++)
 		check_estimates(main, conf, &conf->budgets[i],
 		    parse_first_line(main, cfg_getnsec(main->cfg, "budget",
 		    i)));
@@ -821,6 +847,26 @@ read_scope(struct parse *p, cfg_t *sec, struct conf_budget *b)
 	}
 }
 
+/* An import can help only if the provider has a vendor in the price list. */
+static void
+refuse_unpriced(struct parse *p, const struct conf *conf,
+    const struct conf_kind *k, const struct conf_budget *b)
+{
+	const struct conf_provider *of = conf_find_provider(conf, k->provider);
+	const struct slice vendor = of != NULL && of->provider != NULL &&
+	    k->model != NULL ? provider_vendor(of->provider) : (struct slice){};
+	const bool is_fal = slice_is(vendor, "fal");
+	char cure[256] = "";
+
+	if (vendor.at != NULL)
+		(void)snprintf(cure, sizeof(cure), "if its model is new, run "
+		    "`payonce prices import%s%s`; otherwise ",
+		    is_fal ? " " : "", is_fal ? k->provider : "");
+	problem_add(p->problems, p->path, k->line, "kind %s: expected an "
+	    "estimate, since budget %s has a limit; %sgive the price of a "
+	    "task, here or as the budget's estimate", k->name, b->name, cure);
+}
+
 /* What a limit cannot count would pass it unseen. */
 static void
 check_estimates(struct parse *p, const struct conf *conf,
@@ -841,10 +887,7 @@ check_estimates(struct parse *p, const struct conf *conf,
 			continue;
 		if (k->estimate == NULL && b->estimate == NULL &&
 		    !k->is_for_runs && !can_reserve(conf, k))
-			problem_add(p->problems, p->path, k->line, "kind %s: "
-			    "expected an estimate, since budget %s has a "
-			    "limit; give the price of a task, here or as the "
-			    "budget's estimate", k->name, b->name);
+			refuse_unpriced(p, conf, k, b);
 		else if (k->currency != NULL && b->currency != NULL &&
 		    !has_limit_in(conf, b, k->currency))
 			problem_add(p->problems, p->path, k->line, "kind %s: "

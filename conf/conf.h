@@ -184,6 +184,12 @@ struct conf {
  */
 int	conf_load(const char *path, struct conf **ret, char **ret_error);
 /*
+ * conf_load_unpriced() does not check that budgets can count their kinds.  It
+ * is for the commands that supply a missing price.
+ */
+int	conf_load_unpriced(const char *path, struct conf **ret,
+	    char **ret_error);
+/*
  * conf_load_draft() also reads a provider's file that is not installed, in the
  * place of an installed one of the same name; NULL: none.
  */

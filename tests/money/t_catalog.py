@@ -235,6 +235,20 @@ class OneCommand(Case):
             payonce(*shlex.split(command)[1:])
         v.wait(lambda: any(request.body for request in seen))
 
+    def test_a_new_kind_whose_model_has_no_price(self):
+        self.addCleanup(v.CONF.write_text, settings := v.CONF.read_text())
+        v.CONF.write_text(
+            settings
+            + 'budget c_new { limit = 5 per = ever of = {"kind:c_new"} }\n'
+            + v.kind("c_new", "fal", "/c_new", "cost { price = {} url = '/p?id={model}' }", "model = 'acme/newer'")
+        )
+        price = {"endpoint_id": "acme/newer", "unit_price": 0.4, "unit": "images", "currency": "USD"}
+        v.script((200, v.JSON, {"prices": [price]}))
+        (command,) = re.findall("`(payonce prices .*?)`", payonce("reload", status=1))
+        for _ in range(2):
+            self.assertIn("This host has reloaded", payonce(*shlex.split(command)[1:]))
+        v.wait(lambda: v.sql("SELECT 1 FROM payonce.budget WHERE name = 'c_new'"))
+
     def test_the_list_may_be_a_link_into_the_state_directory(self):
         """That is how the container's image has it, whose /etc is read-only."""
         target = v.SANDBOX / "volume/imported-prices.txt"

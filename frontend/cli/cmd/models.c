@@ -35,7 +35,7 @@ models_conf(struct cli *cli, bool wants_settings)
 	const struct instance o = { .state = instance_chosen_state() };
 
 	if (models_has_service(cli))
-		return db_conf(cli, "correct it", "name it with -c");
+		return db_conf_for_prices(cli);
 
 	SCOPED_TEXT char *prices = pricefile_read_user(cli);
 	struct conf *conf = NULL;

@@ -55,19 +55,33 @@ find_where(const char *conninfo)
 	return buf_steal(&b, NULL);
 }
 
-struct conf *
-db_conf(struct cli *cli, const char *next_broken, const char *next_missing)
+static struct conf *
+load_conf(struct cli *cli, typeof(conf_load) *load, const char *next_broken,
+    const char *next_missing)
 {
 	struct conf	*conf = NULL;
 	const char	*path = conf_default_path(cli->conf_path);
 	char		*error = NULL;
 
-	if (conf_load(path, &conf, &error) != 0)
+	if (load(path, &conf, &error) != 0)
 		cli_fail(cli, access(path, F_OK) == 0 ? next_broken :
 		    next_missing, "the configuration cannot be used:\n%s",
 		    error != NULL ? error : path);
 	mem_free(error);
 	return conf;
+}
+
+struct conf *
+db_conf(struct cli *cli, const char *next_broken, const char *next_missing)
+{
+	return load_conf(cli, conf_load, next_broken, next_missing);
+}
+
+struct conf *
+db_conf_for_prices(struct cli *cli)
+{
+	return load_conf(cli, conf_load_unpriced, "correct it",
+	    "name it with -c");
 }
 
 /* The connection string: -d, else the configuration's; caller frees. */
