@@ -105,7 +105,7 @@ DECLARE
 	v_partner	payonce.generation_task;
 BEGIN
 	SELECT o.* INTO v_partner FROM payonce.generation_task o
-	 WHERE coalesce(o.job_id, 0) = t.job_id AND o.step IS NOT NULL
+	 WHERE coalesce(o.job_id, 0) = t.job_id
 	   AND coalesce(o.fallback_for, o.step) = coalesce(t.fallback_for, t.step)
 	   AND CASE WHEN (o.fallback_for IS NULL) <> (t.fallback_for IS NULL)
 		THEN (SELECT t.id = ANY (j.tasks) AND o.id = ANY (j.tasks) FROM payonce.job j
