@@ -9,7 +9,6 @@
 #include <sys/param.h>
 
 #include <stdcountof.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/choice.h"
@@ -19,6 +18,7 @@
 #include "frontend/lib/advice/again.h"
 #include "frontend/run/run_instance.h"
 #include "provider/output_cap.h"
+#include "provider/parts.h"
 #include "provider/price/pricing.h"
 
 /* A lower one would cut too many answers, so a higher limit is advised. */
@@ -26,16 +26,29 @@ static const int64_t caps[] = { 32000, 16000, 8000, 4000 };
 constexpr size_t TASKS_TEXT_MAX = 1 << 16;
 constexpr int TASKS_SHOWN = 10;
 
+/* A larger amount counts as this, so that no sum overflows. */
+constexpr int64_t MICROS_MAX = 1'000'000'000'000;
+
 /* What the rows of payonce.run_cap_needs() reserve under one cap. */
 struct trial {
-	double needed, all;
+	int64_t needed, all;	/* in millionths of a dollar */
 	bool helps;	/* it changes a needed request */
 };
 
-static double
+static int64_t
+micros_of(const char *dollars)
+{
+	int64_t micros;
+
+	if (decimal_to_i64(dollars, "1000000", &micros) != 0)
+		return MICROS_MAX;
+	return MIN(micros, MICROS_MAX);
+}
+
+static int64_t
 amount_of(const PGresult *res, int row, const char *column)
 {
-	return strtod(text_or(db_text(res, row, column), "0"), NULL);
+	return micros_of(text_or(db_text(res, row, column), "0"));
 }
 
 /* False unless the request has a firm bound under the cap. */
@@ -68,8 +81,8 @@ add_request(const struct conf *conf, const PGresult *res, int row,
 	    strcmp(b.currency, "USD") != 0)
 		return false;
 
-	const double bound = strtod(b.amount, NULL);
-	const double estimate = amount_of(res, row, "estimate");
+	const int64_t bound = micros_of(b.amount);
+	const int64_t estimate = amount_of(res, row, "estimate");
 
 	t->all += MAX(bound, estimate);
 	if (db_bool(res, row, "is_needed")) {
@@ -92,7 +105,7 @@ try_cap(const struct conf *conf, const PGresult *res, int64_t tokens,
 static int64_t
 choose(const struct conf *conf, const PGresult *res, int64_t present)
 {
-	const double room = amount_of(res, 0, "room");
+	const int64_t room = amount_of(res, 0, "room");
 
 	/* A limit that is nearly spent would soon stop the program again. */
 	if (room < amount_of(res, 0, "hard") / 10)

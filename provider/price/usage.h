@@ -39,7 +39,7 @@ struct usage {
 struct token_limits {
 	int64_t	 in, out;	/* as far as the request states them */
 	int64_t	 typical_in;
-	int64_t	 stored;	/* the part of in that an earlier response has */
+	int64_t	 stored;	/* the part of in from an earlier response */
 	int64_t	 choices;
 	bool	 is_in_open;	/* media, stored context or tools add to in */
 	bool	 is_out_open;

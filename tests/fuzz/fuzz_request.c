@@ -105,7 +105,7 @@ check_request(const struct provider *p, struct request *r)
 	fuzz_count(is_json ? OUT_JSON : OUT_FORM);
 }
 
-/* A cap leaves valid JSON.  Without escapes in its names, one pass is enough. */
+/* A cap leaves valid JSON.  Without escaped names, one pass is enough. */
 static void
 check_cap(const struct provider *p, const char *model, const char *body)
 {
