@@ -44,7 +44,7 @@ PROBES = """
     CREATE FUNCTION public.note_order() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
         INSERT INTO public.ordered SELECT NEW.customer, current_setting('synchronous_commit'),
             (SELECT count(*) FROM pg_prepared_statements), (SELECT count(*) FROM pg_listening_channels() c
-            WHERE c = 'payonce_done');
+            WHERE c = 'payonce_done') WHERE TG_OP = 'INSERT' OR NEW.submit_started_at IS NOT NULL;
         RETURN NULL;
     END $$;
     CREATE CONSTRAINT TRIGGER note_order AFTER INSERT OR UPDATE OF submit_started_at ON payonce.generation_task
