@@ -88,9 +88,10 @@ class Runs(TestCase):
             out, err = run("lacking", *queue(url), status=75, BFL_API_KEY=OWN_KEY)
             self.assertEqual(out, ["424"])
             self.assertIn("does not get BFL_API_KEY", err)
-            advice = re.search(r"(?ms)^    (\S+payonce run .*--keep .*?made-up:key-of-the-program)$", err)[1]
+            self.assertNotIn(OWN_KEY, err)
+            advice = re.search(r'(?ms)^    (\S+payonce run .*--keep .*?"\$BFL_API_KEY")$', err)[1]
             for _ in range(2):
-                self.assertEqual(shell("sh", "-c", advice)[0], ["left for the vendor"])
+                self.assertEqual(shell("sh", "-c", advice, BFL_API_KEY=OWN_KEY)[0], ["left for the vendor"])
 
     def test_another_key_is_no_owner(self):
         script = "echo $FAL_KEY ${PAYONCE_PRELOAD-none}"
