@@ -11,6 +11,8 @@
 
 #define NEAR_LEN_MAX	40
 
+static constexpr size_t ESCAPE_MAX = 6;
+
 static size_t	text_char_len(const uint8_t *, size_t);
 static size_t	text_distance(const char *, const char *);
 
@@ -21,7 +23,9 @@ text_valid_len(const char *s, size_t len)
 	size_t done = 0, n = 0;
 
 	while (done < len) {
-		if ((n = text_char_len(at + done, len - done)) == 0)
+		if (at[done] > 0 && at[done] < 0x80)
+			n = 1;
+		else if ((n = text_char_len(at + done, len - done)) == 0)
 			break;
 		done += n;
 	}
@@ -89,26 +93,57 @@ text_char_len(const uint8_t *s, size_t len)
 	return need;
 }
 
+/* Writes a byte of valid text as JSON has it, and returns its length there. */
+static size_t
+text_escape(uint8_t c, char ret[ESCAPE_MAX])
+{
+	if (c < 0x20 || c == 0x7f) {
+		ret[0] = '\\';
+		ret[1] = 'u';
+		ret[2] = ret[3] = '0';
+		ret[4] = (char)('0' + (c >> 4));
+		ret[5] = "0123456789abcdef"[c & 15];
+		return ESCAPE_MAX;
+	}
+
+	const bool is_escaped = c == '"' || c == '\\';
+
+	ret[0] = '\\';
+	ret[is_escaped] = (char)c;
+	return 1 + is_escaped;
+}
+
+/* Appends valid text without its quotes. */
+static int
+text_put_escaped(struct buf *b, const char *s, size_t len)
+{
+	char part[1024];
+	int rc = 0;
+
+	for (size_t at = 0; rc == 0 && at < len;) {
+		size_t n = 0;
+
+		while (at < len && n <= sizeof(part) - ESCAPE_MAX)
+			n += text_escape((uint8_t)s[at++], part + n);
+		rc = buf_put(b, part, n);
+		explicit_bzero(part, n);	/* it may be a key */
+	}
+	return rc;
+}
+
+/* Stored keys and digests depend on each byte that this writes. */
 int
 text_put_json(struct buf *b, const char *s, size_t len)
 {
-	size_t good = text_valid_len(s, len), at = 0, from = 0;
 	int rc = buf_putc(b, '"');
 
-	for (; rc == 0 && at < len; from = at) {
-		while (at < good && (uint8_t)s[at] >= 0x20 && s[at] != '"' &&
-		    s[at] != '\\' && s[at] != 0x7f)
-			at++;
-		if ((rc = buf_put(b, s + from, at - from)) < 0 || at == len)
-			break;
-		if (at == good) {
+	for (size_t at = 0; rc == 0 && at < len; at++) {
+		const size_t good = text_valid_len(s + at, len - at);
+
+		rc = text_put_escaped(b, s + at, good);
+		at += good;
+		if (rc == 0 && at < len)
 			rc = buf_putc(b, '?');
-			good += 1 + text_valid_len(s + at + 1, len - at - 1);
-		} else if (s[at] == '"' || s[at] == '\\')
-			rc = buf_printf(b, "\\%c", s[at]);
-		else
-			rc = buf_printf(b, "\\u%04x", (uint8_t)s[at]);
-		at++;
 	}
 	return rc < 0 ? rc : buf_putc(b, '"');
 }

@@ -153,8 +153,14 @@ result_of_stream(const char *summary, const struct poll_verdict *links,
 	if (text == NULL)
 		text = mark;
 	if (rc == 0 && (rc = text_put_json(&b, text, strlen(text))) == 0 &&
-	    (rc = result_put_links(&b, links)) == 0 &&
-	    (rc = buf_putc(&b, '}')) == 0)
+	    (rc = result_put_links(&b, links)) == 0)
+		rc = buf_putc(&b, '}');
+	/* Without files, reading the result back would only copy it. */
+	if (rc == 0 && mark == NULL && links->nartifacts == 0)
+		*ret = (struct poll_verdict){ .class = POLL_DONE,
+		    .progress = -1, .retry_after_ms = -1,
+		    .result = buf_steal(&b, NULL) };
+	else if (rc == 0)
 		rc = result_read_stream(buf_text(&b), buf_left(&b), ret) == 1 ?
 		    0 : PO_ENOMEM;
 	buf_done(&b);

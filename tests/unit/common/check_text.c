@@ -48,6 +48,62 @@ START_TEST(test_cases)
 }
 END_TEST
 
+/* What every release has written, one byte at a time. */
+static void
+put_json_plainly(struct buf *out, const char *text, size_t len)
+{
+	char clean[4096];
+
+	memcpy(clean, text, len);
+	text_clean(clean, len);
+	buf_putc(out, '"');
+	for (size_t i = 0; i < len; i++) {
+		const unsigned char c = (unsigned char)clean[i];
+
+		if (c == '"' || c == '\\')
+			buf_printf(out, "\\%c", c);
+		else if (c < 0x20 || c == 0x7f)
+			buf_printf(out, "\\u%04x", c);
+		else
+			buf_putc(out, (char)c);
+	}
+	buf_putc(out, '"');
+}
+
+START_TEST(escaped_text_stays_byte_for_byte)
+{
+	static const char *const pieces[] = { "a", "\"", "\\", "\n", "\x7f",
+	    "\xe2\x82\xac", "\xf0\x9f\x98\x80" };
+	struct buf got = { .max = 1 << 16 }, want = { .max = 1 << 16 };
+	unsigned int seed = 1;
+	char text[4096];
+
+	ck_assert_int_eq(text_put_json(&got, "\"\\/\n\x1f\x7f\0\xff", 8), 0);
+	ck_assert_str_eq(buf_text(&got),
+	    "\"\\\"\\\\/\\u000a\\u001f\\u007f??\"");
+	for (int round = 0; round < 500; round++) {
+		const size_t most = (size_t)rand_r(&seed) % (sizeof(text) - 4);
+		size_t len = 0;
+
+		while (len < most) {
+			const char *piece = pieces[rand_r(&seed) % 7];
+
+			if (round % 2 == 0 && rand_r(&seed) % 8 == 0)
+				text[len++] = (char)rand_r(&seed);
+			else
+				len = (size_t)(stpcpy(text + len, piece) - text);
+		}
+		buf_reset(&got);
+		buf_reset(&want);
+		put_json_plainly(&want, text, len);
+		ck_assert_int_eq(text_put_json(&got, text, len), 0);
+		ck_assert(strcmp(buf_text(&got), buf_text(&want)) == 0);
+	}
+	buf_done(&got);
+	buf_done(&want);
+}
+END_TEST
+
 START_TEST(test_clip)
 {
 	const char *s = "a\xe2\x82\xac\xf0\x9f\x98\x80";	/* 1 + 3 + 4 */
@@ -91,6 +147,7 @@ main(void)
 
 	tcase_add_loop_test(tc, test_cases, 0,
 	    (int)(sizeof(cases) / sizeof(cases[0])));
+	tcase_add_test(tc, escaped_text_stays_byte_for_byte);
 	tcase_add_test(tc, test_clip);
 	tcase_add_test(tc, test_nearest);
 	suite_add_tcase(s, tc);
