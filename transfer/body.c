@@ -6,6 +6,7 @@
  */
 #include "transfer/body.h"
 
+#include <sys/param.h>
 #include <sys/random.h>
 
 #include <errno.h>
@@ -49,7 +50,15 @@ body_init(struct body *b, const char *state_dir, uint64_t task,
 	b->task = task;
 	b->attempt = attempt;
 	b->file.fd = -1;
+	b->memory = BODY_MEMORY;
 	buf_init(&b->text, BODY_TEXT_MAX + BODY_MARK_MAX);
+}
+
+void
+body_expect_events(struct body *b, size_t memory)
+{
+	b->is_events = true;
+	b->memory = memory;
 }
 
 int
@@ -58,7 +67,7 @@ body_put(struct body *b, const void *data, size_t len)
 	int rc = 0;
 
 	if (b->file.dir == NULL && (b->state_dir == NULL ||
-	    len <= BODY_MEMORY - buf_left(&b->text))) {
+	    len <= b->memory - buf_left(&b->text))) {
 		rc = buf_put(&b->text, data, len);
 		b->len += rc == 0 ? (int64_t)len : 0;
 		return rc;
@@ -227,6 +236,10 @@ body_start_file(struct body *b)
 	}
 	b->len = 0;
 	buf_init(&b->text, BODY_TEXT_MAX + BODY_MARK_MAX);
+	if (b->is_events) {
+		(void)buf_put(&b->text, data, MIN(buf_left(&old), BODY_HEAD));
+		b->state = BODY_OVER;
+	}
 	body_look(b, data, buf_left(&old));
 	buf_done(&old);
 	return 0;
@@ -262,7 +275,7 @@ body_outline(struct body *b, const char *path)
 	const int64_t len = b->len;
 	int rc = 0;
 
-	if (b->state != BODY_OVER || b->is_outline)
+	if (b->state != BODY_OVER || b->is_outline || b->is_events)
 		return 0;
 	text += strspn(text, " \t\r\n");
 	if (*text != '{' && *text != '[')

@@ -47,6 +47,8 @@ struct body {
 	uint64_t	 attempt;
 	const char	*said;		/* Content-Type, borrowed, or NULL */
 	int64_t		 len;		/* bytes that came */
+	size_t		 memory;	/* a longer one gets a file */
+	bool		 is_events;	/* see body_expect_events() */
 	struct buf	 text;
 	struct artifact_file file;	/* dir NULL: not open */
 	char		*path;		/* of the file once it is kept */
@@ -68,6 +70,11 @@ struct body {
 /* body_init() says whose answer it will be; the strings are borrowed. */
 void	body_init(struct body *, const char *state_dir, uint64_t task,
 	    uint64_t attempt);
+/*
+ * Says that the body is a stream of events, which are read as they arrive.  It
+ * stays in memory up to that length.  Of a longer one, text has the beginning.
+ */
+void	body_expect_events(struct body *, size_t memory);
 /*
  * body_put() takes a piece.  PO_ENOMEM or PO_EIO (errno says why): it took
  * nothing of it, and the same piece may be tried again.

@@ -55,7 +55,7 @@ struct record {
 	size_t			 noted;		/* of the result's links */
 	struct key_filter	 errors;
 	struct usage_filter	 filter;
-	struct buf		 text;		/* of a short stream */
+	struct buf		 text;		/* if short, and not verbatim */
 	size_t			 text_len;	/* also of a long one */
 };
 
@@ -234,13 +234,20 @@ looks_like_events(const char *data, size_t len)
 	    memcmp(data, "event:", MIN(len, 6)) == 0);
 }
 
+/* Whether the caller sees the body as it came, which then needs no copy. */
+static bool
+is_verbatim(const struct record *r)
+{
+	return r->shape == SHAPE_SSE && !r->hides_usage;
+}
+
 static void
 keep(struct submit *s, const void *data, size_t len)
 {
 	struct record	*r = s->record;
 
 	r->text_len += len;
-	if (record_is_stream(s))
+	if (record_is_stream(s) && !is_verbatim(r))
 		(void)buf_put(&r->text, data, len);	/* else a file */
 	if (r->file.fd != -1)
 		recording_put(&r->file, data, len);
@@ -310,6 +317,8 @@ begin(struct submit *s, const char *data, size_t len)
 	else if (strcasestr(type, "json") == NULL && first != '{' &&
 	    strncasecmp(type, "text/", 5) != 0)
 		r->shape = SHAPE_BYTES;
+	if (r->shape == SHAPE_SSE)
+		body_expect_events(&s->call.body, INLINE_MAX);
 	r->errors = (struct key_filter){ .provider = s->w->provider,
 	    .key = s->w->secret, .form = forms[r->shape],
 	    .is_error = s->call.status >= 400, .put = keep_visible, .arg = s };
@@ -376,13 +385,25 @@ record_withhold_token(struct submit *s, struct answer *a)
 	a->body_len = strlen(a->body);
 }
 
+/* The text of a stream that the row can hold, else NULL. */
+static const char *
+inline_text(const struct submit *s)
+{
+	const struct record *r = s->record;
+	const struct buf *text = is_verbatim(r) ? &s->call.body.text : &r->text;
+	const size_t len = buf_left(text);
+
+	if (len != r->text_len || len > INLINE_MAX || r->is_damaged ||
+	    text_valid_len(buf_text(text), len) != len)
+		return NULL;
+	return buf_text(text);
+}
+
 int
 record_judge(struct submit *s, const struct task_context *ctx,
     const struct answer *a)
 {
 	struct record	*r = s->record;
-	size_t		 len;
-	bool		 is_inline;
 	int		 rc = 0;
 
 	if (r->shape == SHAPE_ARRAY)
@@ -390,22 +411,20 @@ record_judge(struct submit *s, const struct task_context *ctx,
 	else if (!r->is_unread)	/* some servers omit the last empty line */
 		r->is_unread = sse_feed(&r->sse, "\n\n", 2) != 0;
 	keep_rest(s, r->events.is_failed);
-	len = buf_left(&r->text);
-	is_inline = len == r->text_len && !r->is_damaged &&
-	    text_valid_len(buf_text(&r->text), len) == len;
 	if (rc == 0)
 		rc = stream_reader_verdict(&r->events, ctx, a, &s->verdict);
 	if (rc != 0 || s->verdict.class == SUBMIT_UNKNOWN ||
 	    s->verdict.class == SUBMIT_THROTTLED ||
 	    s->verdict.class == SUBMIT_REJECTED)
 		return rc;
-	if (s->verdict.class == SUBMIT_FAILED) {
+	if (s->verdict.class == SUBMIT_FAILED || r->errors.is_error)
 		rc = body_hide_key(&s->call.body, s->w->secret);
-		return rc != 0 ? rc : body_keep(&s->call.body);
-	}
+	if (rc != 0)
+		return rc;
+	if (s->verdict.class == SUBMIT_FAILED)
+		return body_keep(&s->call.body);
 	return result_of_stream(stream_reader_answer(&r->events, a).body,
-	    &r->events.links, is_inline ? buf_text(&r->text) : NULL,
-	    &s->call.body, &s->final);
+	    &r->events.links, inline_text(s), &s->call.body, &s->final);
 }
 
 static enum recording_state
