@@ -10,6 +10,7 @@
 #include "common/fdutil.h"
 #include "common/log.h"
 #include "common/mem.h"
+#include "common/num.h"
 #include "common/text.h"
 #include "frontend/gateway/db_pipeline.h"
 #include "frontend/lib/server/fetch.h"
@@ -81,10 +82,32 @@ call_drop_ticket(struct call *c)
 	*t = (struct ticket){ .rules = NULL };
 }
 
+struct call_bucket *
+call_bucket(struct gateway *g, const char *task)
+{
+	return &g->by_task[(uint64_t)num_take(&task) % CALL_BUCKETS];
+}
+
+static void
+leave_bucket(struct call *c)
+{
+	if (c->by_task.le_prev != NULL)
+		LIST_REMOVE(c, by_task);
+}
+
+void
+call_set_task(struct call *c, const char *task)
+{
+	leave_bucket(c);
+	(void)snprintf(c->task, ID_TEXT, "%s", task);
+	LIST_INSERT_HEAD(call_bucket(c->gateway, c->task), c, by_task);
+}
+
 void
 call_free(struct call *c)
 {
 	TAILQ_REMOVE(&c->gateway->calls, c, entry);
+	leave_bucket(c);
 	twins_end(c);
 	close_event(c->ev_relay);
 	close_event(c->ev_fetch);

@@ -62,7 +62,7 @@ void
 paid_call_admitted(struct call *c, const PGresult *res, int row)
 {
 	(void)snprintf(c->id, ID_TEXT, "%s", db_text(res, row, "call_id"));
-	(void)snprintf(c->task, ID_TEXT, "%s", db_text(res, row, "task_id"));
+	call_set_task(c, db_text(res, row, "task_id"));
 	call_move(c, CALL_AWAIT);
 	c->paid.is_attached = text_is_same(db_optional(res, row, "is_old"),
 	    "t");
@@ -234,7 +234,7 @@ paid_call_update(struct call *c, const PGresult *res, int row)
 		return;
 	}
 	/* A restored task has another number if its own was taken. */
-	(void)snprintf(c->task, ID_TEXT, "%s", db_text(res, row, "task_id"));
+	call_set_task(c, db_text(res, row, "task_id"));
 	if (c->caller.state == CALLER_RECEIVING) {
 		c->replay.is_abandoned = is_over || attempt > c->replay.attempt;
 		replay_pump(c);

@@ -31,6 +31,12 @@ def variant(key, value):
     return path
 
 
+def resident_kb():
+    """The memory of the gateway's server, which is a child of its monitor."""
+    server = processes.children(gateway.process.pid)[0]
+    return int(re.search(r"RssAnon:\s*(\d+)", processes.read_proc(server, "status"))[1])
+
+
 class Exact(TestCase):
     def setUp(self):
         self.body = {"model": "m", "test": self.id()}
@@ -46,8 +52,28 @@ class Exact(TestCase):
         self.go.clear()
         return v.script(lambda _: (200, headers, pieces()))
 
-    def begin(self, at=None, path=CHAT, first=FIRST):
-        connection = (at or gateway).send(path, self.body)
+    def stream_in_step(self, events):
+        """The vendor sends each event once the returned function has read the one before it."""
+        was_read = threading.Semaphore(0)
+        self.addCleanup(was_read.release, len(events) + 1)
+
+        def pieces():
+            for event in FIRST, *events:
+                yield event
+                was_read.acquire()
+            yield LAST
+
+        def read_all(response):
+            for event in events:
+                was_read.release()
+                self.assertEqual(response.read(len(event)), event)
+            was_read.release()
+            self.assertEqual(response.read(), LAST)
+
+        return v.script(lambda _: (200, SSE, pieces())), read_all
+
+    def begin(self, at=None, path=CHAT, first=FIRST, headers=()):
+        connection = (at or gateway).send(path, self.body, headers)
         self.addCleanup(connection.close)
         response = connection.getresponse()
         self.assertEqual(response.read(len(first)), first)
@@ -151,6 +177,41 @@ class Exact(TestCase):
         r = gateway.call(CHAT, self.body)
         with open(v.ended(r)["result"]["artifacts"][0]["path"], "rb") as file:
             self.assertTrue(file.read() == r.body == FIRST * 100000 + LAST)
+
+    def test_stream_is_in_the_row_up_to_its_limit(self):
+        for size, member in (65 << 10, "stream"), (384 << 10, "stream"), ((384 << 10) + 1, "stream_path"):
+            text = (FIRST * (size // len(FIRST) - 2)).ljust(size - len(LAST), b"\n") + LAST
+            v.script((200, SSE, text))
+            r = gateway.call(CHAT, self.body | {"size": size})
+            result = v.ended(r)["result"]
+            self.assertEqual({"stream", "stream_path"} & set(result), {member})
+            if member == "stream":
+                self.assertTrue(result["stream"].encode() == r.body == text)
+            else:
+                with open(result["artifacts"][0]["path"], "rb") as file:
+                    self.assertTrue(file.read() == r.body == text)
+
+    def test_each_event_is_forwarded_when_it_arrives(self):
+        # The gateway also reads a recording when it polls the row.  The lock prevents that.
+        events = [FIRST.replace(b'"a"', b'"%d%s"' % (n, b"a" * 500)) for n in range(200)]
+        _, read_all = self.stream_in_step(events)
+        r = self.begin()[1]
+        with subprocess.Popen(["psql", "-XqAt", v.DATABASE], stdin=-1, stdout=-1, bufsize=0) as p:
+            p.stdin.write(b"BEGIN; LOCK payonce.call; SELECT 1;\n")
+            p.stdout.readline()
+            read_all(r)
+
+    def test_slow_reader_stalls_nobody_and_misses_nothing(self):
+        # The fast caller paces the vendor, so each event reaches the gateway alone.
+        events = [FIRST.replace(b'"a"', b'"%d%s"' % (n, b"a" * 12000)) for n in range(2000)]
+        seen, read_all = self.stream_in_step(events)
+        key = {"Idempotency-Key": "slow reader"}
+        slow, fast = (self.begin(headers=key)[1] for _ in range(2))
+        before = resident_kb()
+        read_all(fast)
+        self.assertLess(resident_kb() - before, 8000)
+        self.assertTrue(slow.read() == b"".join(events) + LAST)
+        self.assertEqual(len(seen), 1)
 
     def test_audio_is_live(self):
         seen = self.stream(LAST, first=b"ID3\0", headers={"content-type": "audio/mpeg"})

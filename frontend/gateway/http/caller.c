@@ -4,12 +4,15 @@
 #include "frontend/gateway/http/caller.h"
 
 #include <sys/ioctl.h>
+#include <sys/param.h>
+#include <sys/uio.h>
 
 #include <fcntl.h>
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <strings.h>
 #include <unistd.h>
@@ -18,13 +21,15 @@
 
 #include "common/fdutil.h"
 #include "frontend/gateway/gateway.h"
+#include "frontend/gateway/http/scoped_evbuffer.h"
 
 enum {
 	QUIET_MS = 2000,
 	STOP_MS = 3000,		/* to close a stream at its stop reason */
 	RETRY_MS = 10000,	/* an SDK's longest backoff is 8 s */
 	DAY_S = 86400,
-	BACKLOG_MAX = 128 << 10
+	BACKLOG_MAX = 128 << 10,
+	DIRECT_MAX = 16 << 10	/* a longer piece waits for its turn */
 };
 
 static struct bufferevent *
@@ -168,6 +173,8 @@ caller_start(struct caller *c, int status, int64_t length)
 		answer_add_header(c->request, "Connection", "close");
 	evhttp_send_reply_start(c->request, status, NULL);
 	(void)take_close(evhttp_request_get_output_headers(c->request));
+	c->is_chunked = evhttp_find_header(evhttp_request_get_output_headers(
+	    c->request), "Transfer-Encoding") != NULL;
 	c->status = status;
 	c->state = CALLER_RECEIVING;
 }
@@ -189,6 +196,61 @@ caller_write(struct caller *c, struct evbuffer *data)
 {
 	c->written_at = mono_now();
 	evhttp_send_reply_chunk_with_cb(c->request, data, on_written, c);
+}
+
+/*
+ * Through evhttp a chunk costs three more system calls and a callback, so it is
+ * written to the socket if nothing is queued.  The first one is not, since
+ * evhttp must have on_written() for whatever the socket does not take.
+ */
+static bool
+may_write_directly(const struct caller *c, size_t len)
+{
+	return c->is_chunked && c->has_chunk && c->state == CALLER_RECEIVING &&
+	    len > 0 && len <= DIRECT_MAX && backlog(c) == 0;
+}
+
+/* Queues what follows the written bytes.  False: there is no memory. */
+static bool
+queue_rest(struct caller *c, const struct iovec *parts, size_t count,
+    size_t written)
+{
+	for (size_t i = 0; i < count; i++) {
+		const size_t skip = MIN(written, parts[i].iov_len);
+
+		written -= skip;
+		if (skip < parts[i].iov_len && bufferevent_write(events_of(c),
+		    (const char *)parts[i].iov_base + skip,
+		    parts[i].iov_len - skip) != 0)
+			return false;
+	}
+	return true;
+}
+
+bool
+caller_write_bytes(struct caller *c, char *data, size_t len, bool is_last)
+{
+	if (is_last || !may_write_directly(c, len)) {
+		SCOPED_EVBUFFER struct evbuffer *piece = evbuffer_new();
+
+		if (piece == NULL || evbuffer_add(piece, data, len) != 0)
+			return false;
+		caller_write(c, piece);
+		c->has_chunk = true;
+		return true;
+	}
+
+	char size[20], end[] = "\r\n";
+	const struct iovec parts[] = {
+		{ size, (size_t)snprintf(size, sizeof(size), "%zx\r\n", len) },
+		{ data, len }, { end, 2 }
+	};
+	const ssize_t n = writev(bufferevent_getfd(events_of(c)), parts,
+	    countof(parts));
+
+	/* After an error the chunk is queued, and evhttp meets that error. */
+	c->written_at = mono_now();
+	return queue_rest(c, parts, countof(parts), (size_t)MAX(n, 0));
 }
 
 static void
@@ -244,8 +306,7 @@ caller_cut(struct caller *c)
 	if (backlog(c) > 0)
 		return;
 	/* In HTTP/1.0 only a reset differs from the regular end. */
-	if (evhttp_find_header(evhttp_request_get_output_headers(c->request),
-	    "Transfer-Encoding") == NULL)
+	if (!c->is_chunked)
 		send_reset(c);
 	evhttp_connection_free(c->connection);
 }

@@ -37,6 +37,8 @@ struct caller {
 	struct mono		  written_at;	/* of its latest bytes */
 	int			  status;	/* of the response */
 	bool			  is_watched;
+	bool			  is_chunked;
+	bool			  has_chunk;	/* evhttp has sent one */
 	bool			  is_last;	/* on its connection */
 	bool			  has_stop;	/* a stop reason was written */
 	char			  refusal[32];	/* the code of our own error */
@@ -52,6 +54,12 @@ bool	caller_is_backlogged(const struct caller *);
 /* Sends the status and the headers; length is -1 if it is not known. */
 void	caller_start(struct caller *, int status, int64_t length);
 void	caller_write(struct caller *, struct evbuffer *);
+/*
+ * The same for a piece of a stream.  With is_last it is queued, so that it can
+ * leave together with the response's end.  After false, the caller must be cut.
+ */
+[[nodiscard]] bool caller_write_bytes(struct caller *, char *data, size_t len,
+	    bool is_last);
 /* Without is_final, an identical request attaches to the same call. */
 void	caller_finish(struct caller *, bool is_final);
 /* Sends a whole and final response with the status 200. */

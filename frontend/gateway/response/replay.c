@@ -187,18 +187,15 @@ start(struct call *c, const struct recording_info *info, bool is_ended)
 }
 
 static bool
-send_piece(struct call *c, int64_t size)
+send_piece(struct call *c, int64_t size, bool is_last)
 {
 	static char data[PIECE];
-	SCOPED_EVBUFFER struct evbuffer *piece = evbuffer_new();
 	const ssize_t n = pread(c->replay.fd, data,
 	    (size_t)MIN(size - c->replay.offset, PIECE), c->replay.offset);
 
-	if (piece == NULL || n <= 0 ||
-	    evbuffer_add(piece, data, (size_t)n) != 0)
+	if (n <= 0 || !caller_write_bytes(&c->caller, data, (size_t)n, is_last))
 		return false;
 	response_put(c, data, (size_t)n);
-	caller_write(&c->caller, piece);
 	c->replay.offset += n;
 	/* A relay's recording is in memory, and nobody reads it again. */
 	if (c->type == CALL_FREE && c->route.is_unlisted &&
@@ -248,7 +245,7 @@ pump(struct call *c)
 		return;
 	while (c->replay.offset < st.st_size &&
 	    !caller_is_backlogged(&c->caller))
-		if (!send_piece(c, st.st_size)) {
+		if (!send_piece(c, st.st_size, info.state != RECORDING_LIVE)) {
 			caller_cut(&c->caller);
 			return;
 		}
