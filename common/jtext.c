@@ -182,6 +182,12 @@ jtext_iter_next(struct jtext_iter *it, struct jtext *ret_key,
 }
 
 struct jtext
+jtext_value_at(const char *at, const char *end)
+{
+	return (struct jtext){ at, (size_t)(skip_value(at, end) - at) };
+}
+
+struct jtext
 jtext_child(struct jtext v, const char *name)
 {
 	struct jtext_iter it;

@@ -75,6 +75,8 @@ void		jtext_iter_init(struct jtext_iter *, struct jtext);
 /* ret_key may be NULL; of an array's elements it is absent. */
 bool		jtext_iter_next(struct jtext_iter *, struct jtext *ret_key,
 		    struct jtext *ret);
+/* The value that begins at this place of a clean text, which ends at end. */
+struct jtext	jtext_value_at(const char *at, const char *end);
 /* jtext_child() is the member of that name, or the element of that index. */
 struct jtext	jtext_child(struct jtext, const char *name);
 bool		jtext_has(struct jtext object, struct jtext key);

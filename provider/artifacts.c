@@ -92,8 +92,8 @@ take(const char *encoding, const struct view *view, char *text,
 	return 0;
 }
 
-static bool
-is_link_rule(const struct artifact_rule *rule)
+bool
+artifacts_is_link_rule(const struct artifact_rule *rule)
 {
 	return strcmp(rule->encoding, "link") == 0 ||
 	    strcmp(rule->encoding, "gemini_file") == 0;
@@ -298,7 +298,7 @@ take_selected(const struct provider *p, const struct artifact_rule *rule,
 		return PO_ENOMEM;
 	if (text == NULL)
 		return PO_ENOMEM;
-	if (is_link_rule(rule))
+	if (artifacts_is_link_rule(rule))
 		return take_link(p, rule, view, text, v);
 	return take(is_search ? "url" : rule->encoding, view, text, v);
 }
@@ -337,7 +337,7 @@ artifacts_list_links(const struct provider *p, const struct view *view,
 	int rc = 0;
 
 	for (i = 0; rc == 0 && i < rules->count; i++)
-		if (is_link_rule(&rules->v[i]))
+		if (artifacts_is_link_rule(&rules->v[i]))
 			rc = apply(p, &rules->v[i], view, v);
 	for (i = kept; i < v->nartifacts; i++) {
 		if (is_inline(v->artifacts[i].value)) {

@@ -17,6 +17,8 @@ libprovider_a_SOURCES = \
 	provider/chat.c \
 	provider/chat.h \
 	provider/desc.c \
+	provider/event_pattern.c \
+	provider/event_pattern.h \
 	provider/find.c \
 	provider/find_input.c \
 	provider/form.c \
@@ -55,6 +57,8 @@ libprovider_a_SOURCES = \
 	provider/price/formula.c \
 	provider/price/list_price.c \
 	provider/price/model_limits.c \
+	provider/price/output_text.c \
+	provider/price/output_text.h \
 	provider/price/pricelist.c \
 	provider/price/pricelist.h \
 	provider/price/pricelist_index.c \

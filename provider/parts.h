@@ -531,6 +531,7 @@ int	poll_read_first(const struct provider *, const struct task_context *,
 
 /* ---- artifacts.c -------------------------------------------------------- */
 
+bool	artifacts_is_link_rule(const struct artifact_rule *);
 /* Appends only what the rules "link" and "gemini_file" find to download. */
 int	artifacts_list_links(const struct provider *, const struct view *,
 	    struct poll_verdict *);
@@ -650,8 +651,6 @@ void	fees_note_missing(struct cost_estimate *, const char *title);
 
 /* ---- price/usage_estimate.c ---------------------------------------------- */
 
-/* The output tokens that the text in a response or event amounts to. */
-int64_t	text_tokens(struct jtext);
 /* For a stream that brought so many tokens.  0 or PO_ENOMEM. */
 int	estimate_stream(const struct provider *, const struct task_context *,
 	    const struct view *, int64_t arrived, struct cost_estimate *ret);

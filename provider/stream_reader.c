@@ -13,6 +13,7 @@
 #include "common/mem.h"
 #include "common/scope.h"
 #include "provider/parts.h"
+#include "provider/price/output_text.h"
 #include "provider/unlisted_api.h"
 
 enum { SUMMARY_MAX = 256 << 10, MEMBER_MAX = 32 << 10, MEMBERS_MAX = 256 };
@@ -28,6 +29,7 @@ void
 stream_reader_done(struct stream_reader *s)
 {
 	buf_done(&s->summary);
+	event_pattern_done(&s->plain);
 	poll_verdict_done(&s->links);
 }
 
@@ -149,6 +151,75 @@ has_usage(struct jtext object)
 	return false;
 }
 
+/* Whether a selector finds something in the plain event that may change. */
+static bool
+reads_slot(const struct stream_reader *s, const struct selector *selector)
+{
+	const struct view view = { .body = jtext_of(&s->plain.text) };
+	struct selector reach = *selector;
+	struct selector_walk walk;
+	struct jtext v;
+	bool is_header;
+
+	/* A wildcard's condition may read any member of the elements. */
+	for (size_t i = 0; i < reach.count; i++)
+		if (strncmp(reach.segments[i], "*[", 2) == 0)
+			reach.count = i;
+	selector_walk_init(&walk, &reach, &view);
+	while (selector_next(&walk, &v, &is_header))
+		if (event_pattern_varies(&s->plain, v))
+			return true;
+	return false;
+}
+
+static bool
+any_reads_slot(const struct stream_reader *s, const struct predicates *list)
+{
+	for (size_t i = 0; i < list->count; i++)
+		for (size_t k = 0; k < list->v[i].count; k++)
+			if (reads_slot(s, &list->v[i].parts[k].selector))
+				return true;
+	return false;
+}
+
+/* Whether the provider's file may tell apart two events that match. */
+static bool
+rules_read_slot(const struct stream_reader *s)
+{
+	const struct stream_rules *rules = &s->provider->stream_rules;
+	const struct artifact_rules *files =
+	    &s->provider->result_rules.artifacts;
+
+	for (size_t i = 0; i < files->count; i++)
+		if (artifacts_is_link_rule(&files->v[i]) &&
+		    reads_slot(s, &files->v[i].selector))
+			return true;
+	for (size_t i = 0; i < rules->unwrap.count; i++)
+		if (reads_slot(s, &rules->unwrap.v[i]))
+			return true;
+	return any_reads_slot(s, &rules->done) ||
+	    any_reads_slot(s, &rules->failed) ||
+	    any_reads_slot(s, &rules->stop);
+}
+
+/*
+ * Counts an event that repeats the plain one with other output, and returns
+ * false for any other.  The rules are checked at the first repeat, since in
+ * some streams none ever comes.
+ */
+static bool
+add_repeat(struct stream_reader *s, struct jtext event)
+{
+	const int64_t tokens = event_pattern_match(&s->plain, event);
+
+	if (tokens == 0 || (!s->is_checked && rules_read_slot(s)))
+		return false;
+	s->is_checked = true;
+	s->arrived += tokens;
+	s->is_at_end = s->is_stopped = false;
+	return true;
+}
+
 static int
 add_event(struct stream_reader *s, struct jtext event)
 {
@@ -158,8 +229,10 @@ add_event(struct stream_reader *s, struct jtext event)
 	const struct view view = { .answer = &ok, .body = event };
 	struct rule done = {}, failed = {}, stop = {};
 
-	if (jtext_type(event) != JTEXT_OBJECT)
+	if (jtext_type(event) != JTEXT_OBJECT || add_repeat(s, event))
 		return 0;
+	event_pattern_clear(&s->plain);
+	s->is_checked = false;
 
 	int rc = predicates_any(&rules->done, &view, "stream.done_if", &done);
 
@@ -185,8 +258,9 @@ add_event(struct stream_reader *s, struct jtext event)
 	if (rc != 0)
 		return rc;
 
-	const int64_t tokens = text_tokens(event);
+	const int64_t tokens = output_total_tokens(event);
 	const bool is_usage = has_usage(event) || has_usage(inner);
+	const struct fees fees_before = s->fees;
 
 	if (tokens > 0)
 		fees_forget_zeros(&s->fees);
@@ -196,6 +270,10 @@ add_event(struct stream_reader *s, struct jtext event)
 	s->is_stopped = s->is_at_end || stop.key != NULL ||
 	    (s->is_stopped && tokens == 0);
 	s->has_usage = is_usage || (s->has_usage && tokens == 0);
+	/* fees_scan() reads no slot, so a repeat would change no fee either. */
+	if (tokens > 0 && !s->is_stopped && !is_usage &&
+	    fees_are_same(&fees_before, &s->fees))
+		event_pattern_set(&s->plain, event);
 	if (buf_left(&s->summary) > 0 && !s->is_at_end && !is_usage)
 		return 0;
 	if (inner.at != NULL && merge(s, inner, (struct jtext){}) != 0)

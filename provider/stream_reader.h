@@ -5,6 +5,7 @@
 #ifndef PAYONCE_PROVIDER_STREAM_READER_H
 #define PAYONCE_PROVIDER_STREAM_READER_H
 
+#include "provider/event_pattern.h"
 #include "provider/price/fees.h"
 #include "provider/provider.h"
 
@@ -14,6 +15,9 @@ struct stream_reader {
 	struct buf		 summary;
 	struct poll_verdict	 links;		/* only its artifacts */
 	struct fees		 fees;		/* of all events */
+	/* The latest event, if it has added nothing but output. */
+	struct event_pattern	 plain;
+	bool			 is_checked;	/* no rule reads its slots */
 	int64_t			 arrived;	/* output tokens, estimated */
 	bool			 has_usage;	/* since the latest of them */
 	bool			 is_done;	/* a final event has come */

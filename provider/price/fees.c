@@ -315,6 +315,20 @@ fees_forget_zeros(struct fees *f)
 		f->has_total[fee] &= f->totals[fee] > 0;
 }
 
+bool
+fees_are_same(const struct fees *a, const struct fees *b)
+{
+	for (int fee = 0; fee < FEE_MAX; fee++)
+		if (a->totals[fee] != b->totals[fee] ||
+		    a->calls[fee] != b->calls[fee] ||
+		    a->has_total[fee] != b->has_total[fee] ||
+		    a->is_shown[fee] != b->is_shown[fee])
+			return false;
+	return a->is_code_free == b->is_code_free &&
+	    a->nqueries == b->nqueries &&
+	    memcmp(a->queries, b->queries, sizeof(a->queries)) == 0;
+}
+
 int64_t
 fees_count(const struct fees *f, enum fee fee)
 {

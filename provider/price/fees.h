@@ -36,6 +36,7 @@ void	fees_scan(struct fees *, struct jtext);
 void	fees_scan_media(struct fees *, struct jtext);
 /* For a stream: a total of 0 says nothing about the output after it. */
 void	fees_forget_zeros(struct fees *);
+bool	fees_are_same(const struct fees *, const struct fees *);
 /* How many times the fee is due; -1 if the response does not count that. */
 int64_t	fees_count(const struct fees *, enum fee);
 

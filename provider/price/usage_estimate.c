@@ -5,8 +5,6 @@
  * Without this the task would count at its reservation, which may be the
  * model's maximum.  Hidden reasoning and stored context are not seen here.
  */
-#include <sys/param.h>
-
 #include <stdio.h>
 #include <string.h>
 
@@ -15,53 +13,8 @@
 #include "common/scope.h"
 #include "common/text.h"
 #include "provider/parts.h"
+#include "provider/price/output_text.h"
 #include "provider/price/usage.h"
-
-enum { TOKEN_BYTES = 4 };
-
-static bool
-is_output(struct jtext key)
-{
-	static const char *const names[] = { "content", "text", "delta",
-	    "arguments", "partial_json", "reasoning", "reasoning_content",
-	    "thinking", "refusal", "transcript", NULL };
-
-	return json_is_among(key, names);
-}
-
-/* A piece of a stream is at least one token. */
-static int64_t
-string_tokens(struct jtext v)
-{
-	const int64_t	 bytes = (int64_t)v.len - 2;
-
-	if (jtext_type(v) != JTEXT_STRING || bytes == 0)
-		return 0;
-	return MAX(1, (bytes + 1) / TOKEN_BYTES);
-}
-
-int64_t
-text_tokens(struct jtext event)
-{
-	struct jtext_iter	 stack[JTEXT_DEPTH + 1];
-	struct jtext		 key, v;
-	int64_t			 n = 0;
-	int			 depth = 0;
-
-	/* The Responses API repeats its deltas in other events. */
-	if (jtext_starts(json_at(event, "type"), "response."))
-		return string_tokens(json_at(event, "delta"));
-	jtext_iter_init(&stack[0], event);
-	while (depth >= 0) {
-		if (!jtext_iter_next(&stack[depth], &key, &v))
-			depth--;
-		else if (jtext_type(v) >= JTEXT_ARRAY && depth < JTEXT_DEPTH)
-			jtext_iter_init(&stack[++depth], v);
-		else if (is_output(key))
-			n += string_tokens(v);
-	}
-	return n;
-}
 
 static int
 price_own(const struct price *own, const struct usage *t, char *sum)
@@ -180,10 +133,10 @@ estimate_response(const struct provider *p, const struct task_context *task,
 		return 0;
 	}
 
-	int64_t arrived = (int64_t)a->body_len / TOKEN_BYTES;
+	int64_t arrived = (int64_t)a->body_len / OUTPUT_TOKEN_BYTES;
 
 	if (view->body.at != NULL)
-		arrived = text_tokens(view->body);
+		arrived = output_total_tokens(view->body);
 	rc = complete(p, task, arrived, &t, &l);
 	/* A bound that the request states is near enough, and safer. */
 	if (rc == 0 && (a->status / 100 == 4 || ((l.is_in_open ||
