@@ -68,6 +68,11 @@ EXTRA_DIST += \
 	tests/bench/peer/temporal.mjs \
 	tests/bench/peer/work.mjs \
 	tests/bench/portkey/gateway.mjs \
+	tests/bench/portkey/mutable-headers.mjs \
 	tests/bench/portkey/package.json \
+	tests/bench/portkey/relay.mjs \
+	tests/bench/portkey/stream-events.mjs \
+	tests/bench/portkey/streams.mjs \
 	tests/bench/read_task.cjs \
+	tests/bench/streams.sh \
 	tests/bench/waiting_sdks.cjs
