@@ -440,8 +440,7 @@ read_retain(struct parse *p, cfg_t *cfg, struct conf *c)
 	if (r->tasks_s > 0 && r->tasks_s <= c->receipt_min_s)
 		problem_add(p->problems, p->path, line_of(p, sec, "tasks"),
 		    "retain.tasks: expected more than %d seconds, for which "
-		    "receipts are always kept (receipt_retention), since a "
-		    "receipt without its task looks like a lost commit",
+		    "receipts are always kept (receipt_retention)",
 		    c->receipt_min_s);
 	else if (r->tasks_s > 0 && r->content_s > r->tasks_s)
 		problem_add(p->problems, p->path, line_of(p, sec, "content"),

@@ -92,6 +92,8 @@ help_print(FILE *out)
 {
 	static const char *const usual[] = { "models", "cost", "budget", "list",
 	    "console", "parked", "rebuy", "purge" };
+	static const char *const service[] = { "sandbox", "status", "doctor",
+	    "resolve" };
 
 	print_examples(out);
 	(void)fputs("Repeat a command to continue it: what is paid for is "
@@ -99,9 +101,12 @@ help_print(FILE *out)
 	    "add --retry-parked.\n\n", out);
 	for (size_t i = 0; i < countof(usual); i++)
 		print_line(out, verb_find(usual[i]));
+	(void)fputs("\npayonce is also a service, with a job queue and a "
+	    "gateway for applications:\n", out);
+	for (size_t i = 0; i < countof(service); i++)
+		print_line(out, verb_find(service[i]));
 	(void)fputs("\n`payonce help VERB` explains a verb, and `payonce help "
-	    "--all` lists them all.\n`payonce sandbox DIR` is a trial without "
-	    "a key; a batch there always needs its\nfull command.\n", out);
+	    "--all` lists them all.\n", out);
 	print_bundled_manual(out);
 }
 

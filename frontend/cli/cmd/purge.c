@@ -50,6 +50,19 @@ struct purge {
 	bool		 is_trial;
 };
 
+static int
+refuse_age(struct cli *cli, const char *age, const char *age_s)
+{
+	char least[64] = "a day";
+
+	if (cli->conf->receipt_min_s != 86400)
+		(void)snprintf(least, sizeof(least), "receipt_retention (%d "
+		    "seconds)", cli->conf->receipt_min_s);
+	return cli_usage(cli, "--older-than must be more than %s, and \"%s\" "
+	    "is %s seconds; write days as 90d, months as '6 months'", least,
+	    age, age_s);
+}
+
 /* The age as a time.  Receipts of a task must be gone before it is. */
 static int
 find_before(struct purge *p, const char *age)
@@ -71,12 +84,7 @@ find_before(struct purge *p, const char *age)
 		db_explain(cli, res);
 		rc = EXIT_CODE_FAILED;
 	} else if (!db_bool(res, 0, "is_old"))
-		rc = cli_usage(cli, "--older-than must be more than %s "
-		    "seconds, for which receipts are always kept "
-		    "(receipt_retention): a receipt without its task looks "
-		    "like a lost commit.  \"%s\" is %s seconds; write days as "
-		    "90d, months as '6 months'",
-		    kept, age, db_text(res, 0, "age_s"));
+		rc = refuse_age(cli, age, db_text(res, 0, "age_s"));
 	else if ((p->before = mem_strdup(db_text(res, 0, "t"))) == NULL)
 		rc = EXIT_CODE_FAILED;
 	mem_free(kept);

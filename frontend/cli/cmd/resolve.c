@@ -73,6 +73,10 @@ check_decision(struct cli *cli, const struct decision *d)
 	for (i = 0; i < count; i++)
 		if (strcmp(d->action, actions[i]) == 0)
 			break;
+	if (num_parse_i64(d->action, 1, INT64_MAX, &n) == 0)
+		return cli_usage(cli, "the action is missing after the task's "
+		    "id; `payonce show %s` has the actions that fit this task",
+		    d->action);
 	if (i == count)
 		return opts_unknown(cli, "action", d->action, actions, count);
 	if (is_correction(d) && d->cost == NULL)

@@ -278,7 +278,7 @@ cause_error(const char *name, const char *task, bool is_run)
 		next = "The option --retry-parked of `payonce run` buys it "
 		    "again.";
 	else if (is_run)
-		next = "The closing lines of `payonce run` have the next step.";
+		next = "The summary of `payonce run` has the next step.";
 	return mem_printf("This may have been paid, and its result is not "
 	    "known. It was not sent again, and payonce task %s is parked. "
 	    "%s%s%s%s", task, text_or_empty(c->explanation),

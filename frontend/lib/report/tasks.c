@@ -16,6 +16,9 @@ tasks_fault(const struct task_filter *f)
 {
 	int64_t	 n;
 
+	if (text_is_same(f->status, "unneeded"))
+		return mem_strdup("unneeded marks a fallback that did not have "
+		    "to run, and is no filter; list its job or its kind");
 	if (f->status != NULL && words_status_parse(f->status) == NULL)
 		return mem_printf("status %s is none of waiting, pending, "
 		    "running, submitted, succeeded, failed, canceled, parked",

@@ -43,6 +43,16 @@ run 2 show 1 2
 err 'unexpected argument "2"'
 run 2 resolve 1 adapt --actor a --note b
 err 'did you mean "adopt"'
+run 2 resolve 13
+err 'the action is missing.*payonce show 13'
+run 2 resolve 12 13 --actor a --note b
+err 'the action is missing'
+run 2 list --status unneeded
+err 'fallback that did not have to run'
+run 0 --help
+for verb in sandbox status doctor resolve; do
+	out "^  $verb "
+done
 run 2 resolve 1 failed --note b
 err 'actor is missing'
 run 2 resolve 1 failed --actor a

@@ -51,7 +51,7 @@ told 'older-than is missing'
 purge --older-than soon
 told 'must be an age such as 90d'
 purge --older-than 1h
-told 'receipt_retention'
+told 'must be more than a day, and "1h" is 3600 seconds'
 purge --task 1 --customer ann
 told 'only one of'
 purge --task one
