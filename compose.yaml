@@ -5,6 +5,7 @@ x-database-url: &database-url postgresql://payonce:${POSTGRES_PASSWORD:?set it i
 
 services:
   db:
+    # PostgreSQL 18 cannot open a volume that 17 has written, so this stays at 17.
     image: postgres:17
     restart: unless-stopped
     environment:
@@ -35,6 +36,7 @@ services:
     stop_grace_period: 16m
     environment:
       DATABASE_URL: *database-url
+      # Add a line like these for each further vendor's key.
       PAYONCE_SECRET_FAL: ${FAL_KEY:-}
       PAYONCE_SECRET_OPENAI: ${OPENAI_API_KEY:-}
     ports:
