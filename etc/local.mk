@@ -120,6 +120,10 @@ dist_examples_DATA = etc/examples/film.json \
 	etc/examples/shop.py \
 	etc/examples/shop.rb \
 	etc/examples/shop.sql
+portraitsdir = $(examplesdir)/portraits
+dist_portraits_DATA = etc/examples/portraits/orders.d.ts \
+	etc/examples/portraits/shop.test.ts \
+	etc/examples/portraits/shop.ts
 studiodir = $(examplesdir)/studio
 dist_studio_SCRIPTS = etc/examples/studio/try
 dist_studio_DATA = \

@@ -1,5 +1,5 @@
 // A BullMQ job of three paid calls.  If its worker dies, the next one replays the finished calls
-// and takes over the one in flight.  See doc/RUNS.md.
+// and takes over the one in flight.  See doc/reference/SDKS.md.
 //
 //	npm install bullmq ioredis openai
 //	node bullmq-job.mjs 'a red fox'		# adds a job and works; without a subject it only works

@@ -1,5 +1,5 @@
 """A Celery task of three paid calls.  If its worker dies, the next one replays the finished calls
-and takes over the one in flight.  See doc/RUNS.md.  The worker needs a key from
+and takes over the one in flight.  See doc/reference/SDKS.md.  The worker needs a key from
 `payonce gateway --add NAME` in PAYONCE_KEY.
 
     celery -A celery_job worker

@@ -46,7 +46,8 @@ const struct verb verbs[] = {
 	{ "job", cmd_job,
 	    "FILE [--dedupe KEY] [--customer C] [--files DIR] [--dry-run]",
 	    "enqueue steps that feed each other, and print the job's number",
-	    "FILE is - for stdin; for the format see JOBS in payonce(1)\n" },
+	    "FILE is - for stdin; for the format see \"Jobs\" in "
+	    "reference/SQL.md\n" },
 	{ "batch", cmd_batch,
 	    "MODEL FILE --out DIR [--real-money] [OPTION...]\n"
 	    "       payonce batch DIR [OPTION...]",
@@ -204,7 +205,7 @@ const struct verb verbs[] = {
 	{ "sandbox", cmd_sandbox, "DIR [--settings FILE] [--webhook NAME=URL]\n"
 	    "        [--run KIND,...] [--listen ADDRESS] [--tasks N] "
 	    "[--port P] [--demo]",
-	    "run a private database, a mock provider and a supervisor", NULL },
+	    "try the service against a mock vendor, without a key", NULL },
 	{ "version", cmd_version, "", "print the version", NULL },
 	{ "help", cmd_help, "[VERB] [--all]", "list verbs, or explain one",
 	    NULL },

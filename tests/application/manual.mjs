@@ -1,4 +1,4 @@
-// manual.mjs - runs every command of doc/APPLICATION.md on a fresh Debian with
+// manual.mjs - runs every command of the studio's README on a fresh Debian with
 // the init script, while a customer uses the studio.  t_package.sh calls it.
 //
 // usage: node manual.mjs ROOT     whose /debs has the packages
@@ -18,7 +18,7 @@ const bill = () => ["flux", "veo", "speech"].map((model) =>
 // t_studio.mjs follows the sections before the installation.
 const blocks = manual.slice(manual.findIndex(([title]) => title === "Install payonce"));
 // The runbook's sections on keys and backups come before the last of those.
-blocks.splice(-1, 0, ...commandsOf("RUNBOOK.md").filter(([title]) => /^(Rotate|Back up)/.test(title)));
+blocks.splice(-1, 0, ...commandsOf("doc/RUNBOOK.md").filter(([title]) => /^(Rotate|Back up)/.test(title)));
 
 // Debian's Node.js is too old, so the host gets ours.  It also gets the studio's packages, and npm stays offline there.
 for (const path of ["bin/node", "bin/npm", "lib/node_modules/npm"])

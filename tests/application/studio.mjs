@@ -8,11 +8,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { open } from "../lib/chromium.mjs";
 
 // Each block of commands in a guide, with the title of its section.
-export const commandsOf = (page) => readFileSync(new URL(`../../doc/${page}`, import.meta.url), "utf8")
+export const commandsOf = (page) => readFileSync(new URL(`../../${page}`, import.meta.url), "utf8")
     .replace(/^```ts[^]*?^```/gm, "").split("\n## ")
     .flatMap((section) => (section.match(/(^ {4}.*\n)+/gm) ?? [])
 	.map((block) => [section.split("\n")[0], block.replace(/^ {4}/gm, "")]));
-export const manual = commandsOf("APPLICATION.md");
+export const manual = commandsOf("etc/examples/studio/README.md");
 
 // Repeats an assertion until it holds.
 export async function eventually(check) {

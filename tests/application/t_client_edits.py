@@ -1,4 +1,4 @@
-"""Edits, late calls and watches through the clients, and API.md's film, against a service.
+"""Edits, late calls and watches through the clients, and the examples' film, against a service.
 
 The kinds of the shop are held, so a job's tasks show what would be bought.  A prompt names its runtime and its case.
 """

@@ -147,7 +147,7 @@ class Types(testcase.TestCase):
         formatted = subprocess.check_output(
             ["ruff", "format", "--isolated", "-"], input=task_clients.guide("python"), text=True
         )
-        for code in formatted, task_clients.guide("ts"), task_clients.guide("python", 2):
+        for code in formatted, task_clients.typescript("shop.ts"), task_clients.film():
             lines = list(filter(None, code.splitlines()))
             self.assertLessEqual(len(lines), 45)
             self.assertLessEqual(max(map(len, lines)), 88)

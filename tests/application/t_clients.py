@@ -1,4 +1,4 @@
-"""API.md's shop and the clients against a service, in each runtime, judged by the vendor's bill.
+"""The guide's shop and the clients against a service, in each runtime, judged by the vendor's bill.
 
 The runtimes share each kill and each restore.  A prompt names its runtime and its case.
 """

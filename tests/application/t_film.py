@@ -152,7 +152,8 @@ class Render(testcase.TestCase):
         hum = max(film.level(tone, 0) for tone in MOCK_HUMS)
         self.assertGreater(hum, AUDIBLE)
         self.assertGreater(max(film.level(tone, 0) for tone in MOCK_VOICES), hum + 10)
-        script = re.search(r"(?s)## A local program.*?```sh(.*?)```", (TOP / "doc/RUNBOOK.md").read_text())[1]
+        page = (TOP / "doc/reference/FINDINGS.md").read_text()
+        script = re.search(r"(?s)## Repeat a local program.*?```sh(.*?)```", page)[1]
         script = script.replace("42", str(task)).replace("/usr/share/payonce", str(TOP / "etc"))
         script = script.replace("payonce show", f"{sandbox.PAYONCE} -c {sandbox.CONF} show")
         for _ in range(2):

@@ -1,4 +1,4 @@
-"""Follows doc/API.md against a service with MinIO, and searches for an erased customer's bytes.
+"""Follows doc/APPLICATION.md against a service with MinIO, and searches for an erased customer's bytes.
 
 Under root, the guide's code runs as a user who cannot read the service's directory.
 """

@@ -81,7 +81,7 @@ def photo_for(payonce: Any, customer: Customer) -> Any:
 
 
 def place(call: Call, order: Order, customer: Customer) -> Any:
-    """As API.md advises, it uploads the photo again only if payonce asks for it."""
+    """As APPLICATION.md advises, it uploads the photo again only if payonce asks for it."""
     draw, tell = order.tags
     try:
         with front.connect(call) as payonce:

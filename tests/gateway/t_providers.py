@@ -189,7 +189,7 @@ if __name__ == "__main__":
     other_host, database = Scripted(lambda _: (404, {}, "")), concurrent.futures.ThreadPoolExecutor(1)
     FILE, FOREIGN = f"{v.VENDOR}/file/1.png", f"{other_host.url}/outputs/1?X-Amz-Signature=00"
     APIS = {name: Api(name, f"{v.VENDOR}/{name}") for name in provider_names()}
-    sentence = re.findall(r"The gateway cannot serve (.*?)\.", (SOURCES / "doc/PROVIDERS.md").read_text())[0]
+    sentence = re.findall(r"The gateway cannot serve (.*?)\.", (SOURCES / "doc/reference/PROVIDERS.md").read_text())[0]
     UNSERVED = re.findall(r"`(\w+)`", sentence)
     SERVED = [api for api in APIS.values() if api.name not in UNSERVED]
     v.server.poll = route

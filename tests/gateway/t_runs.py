@@ -159,7 +159,7 @@ class Runs(Case):
         site.db.execute(pathlib.Path(__file__).with_name("long-lease.sql").read_text())
 
     def test_the_manuals_key_for_a_workflow_that_retries_all_its_items(self):
-        template = re.search(r"Idempotency-Key: (.*)", (SOURCES / "doc/RUNS.md").read_text())[1]
+        template = re.search(r"Idempotency-Key: (.*)", (SOURCES / "doc/reference/SDKS.md").read_text())[1]
 
         def key(item):
             values = {"execution.id": "17", "runIndex": "0", "itemIndex": str(item)}

@@ -56,7 +56,7 @@ def main():
             assert f"\n{library}" in sources, library
         assert "--wait" in subprocess.check_output([top / "bin/payonce-vendor-check", "--help"], text=True)
         manual = re.search(r"The manual: (.*)", subprocess.check_output([top / "bin/payonce", "--help"], text=True))[1]
-        for page in "RUNS.md", "BATCH.md", "INSTANCE.md", "SQL.md", "UPGRADING.md", "../README.md":
+        for page in "RUNS.md", "BATCH.md", "INSTANCE.md", "reference/SQL.md", "UPGRADING.md", "../README.md":
             assert pathlib.Path(manual, page).is_file(), page
         for page in "man1/payonce.1", "man1/payonce-run.1", "man1/payonce-batch.1":
             assert (top / "share/man" / page).is_file(), page

@@ -1,4 +1,4 @@
-"""The steps of INSTANCE.md for a new major version of PostgreSQL."""
+"""The steps of UPGRADES.md for a new major version of PostgreSQL."""
 
 import os
 import pathlib
@@ -21,7 +21,7 @@ class Upgrade(testcase.TestCase):
         old, new = sorted(
             [postgres.find_programs(), pathlib.Path(os.environ["PAYONCE_OTHER_POSTGRES"], "bin")], key=version
         )
-        section = (SOURCES / "doc/INSTANCE.md").read_text().partition("## Upgrade PostgreSQL")[2]
+        section = (SOURCES / "doc/reference/UPGRADES.md").read_text().partition("## Upgrade PostgreSQL")[2]
         steps = re.sub(r"(?m)^new=\S+", f"new={new}", "\n".join(re.findall(r"(?m)^    (.*)", section)))
         with home.Home(is_prepared=False) as h:
             h.run("night", *ask("tag1"), PAYONCE_PG_BIN=old)

@@ -1,6 +1,6 @@
 #!/bin/sh
-# t_promises.sh - holds SECURITY.md and GUARANTEES.md against the tests: each
-# sentence of a list names its tests, and each of them is there.
+# t_promises.sh - holds CONFINEMENT.md and GUARANTEES.md against the tests:
+# each sentence of a list names its tests, and each of them is there.
 set -u
 dir=${srcdir:-.}
 bad=0
@@ -65,6 +65,6 @@ check_laws() {
 }
 
 check_laws
-hold SECURITY.md 20
+hold doc/internals/CONFINEMENT.md 20
 hold doc/internals/GUARANTEES.md 40
 exit $bad

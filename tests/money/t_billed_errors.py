@@ -167,7 +167,7 @@ class BilledErrors(TestCase):
         )
 
     def test_the_manuals_start_timeout_keeps_the_other_headers(self):
-        line = re.search(r"provider fal { (submit .*) }\n", (SOURCES / "doc/SQL.md").read_text())[1]
+        line = re.search(r"provider fal { (submit .*) }\n", (SOURCES / "doc/reference/SQL.md").read_text())[1]
         kinds = kind("fal", "a/b"), kind("fal", "a/b", line)
         configure(*(text for _, text in kinds))
         seen = v.script((404, v.JSON, {"detail": "No."}))

@@ -60,6 +60,10 @@ def follow(word, *events):
     return output
 
 
+def kill_workers(kind):
+    sh(f"pkill -KILL -u payonce -f '^payonce-worker: {kind}'")
+
+
 def follow_tutorial(has_service):
     page = tutorial.PAGE.read_text().replace(tutorial.CHECKOUT, "ln -s /usr/bin/payonce ~/stories/venv/bin/\n")
     if has_service:
@@ -158,12 +162,16 @@ def main():
     follow("scene", has(3, "SUBMITTED"))
     follow("reload", lambda: has(6, "SUBMITTED")() and ">6/6<" in console.page("/live"))
     assert any(re.search(r"log now has `(.*?)`", vendor.guide())[1] in line for line in log), log
-    follow("worker: clip")
+    kill_workers("clip")
     vendor.is_slow = False
     processes.wait(has(10, "SUCCEEDED"), "the clips")
 
     vendor.gate.clear()
-    follow("worker: speech", lambda: len(vendor.bill) == 11, has(1, "OUTCOME_UNKNOWN"))
+    sh("""payonce enqueue speech '{"prompt": "Is anybody there?"}'""")
+    processes.wait(lambda: len(vendor.bill) == 11, "the request for the speech")
+    kill_workers("speech")
+    processes.wait(has(1, "OUTCOME_UNKNOWN"), "the speech to park")
+    sh("payonce parked")
     vendor.gate.set()
     task = sql("SELECT id FROM payonce.parked")
     console.enter_id(task, "job11")

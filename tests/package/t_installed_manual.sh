@@ -44,11 +44,14 @@ dead=$(dead_links)
 [ -z "$dead" ] || fail "dead links: $dead"
 has RUNS.md '](COSTS.md#limits)'
 has PROMISE.md '](../SECURITY.md)'
-has APPLICATION.md '](studio.png)'
-has APPLICATION.md '/examples/studio/films.ts)'
-has APPLICATION.md '](SQL.md)'
-has SQL.md '### enqueue'
-has RUNS.md ' payonce-run(1) '
+has APPLICATION.md '](../etc/examples/studio/README.md)'
+has APPLICATION.md '](reference/HTTP.md#the-task-api)'
+has ../etc/examples/studio/README.md '](../../../doc/studio.png)'
+has ../etc/examples/studio/README.md '/payonce/examples/studio/films.ts)'
+has ../README.md '/payonce/examples)'
+has reference/SQL.md '### enqueue'
+has reference/CLUSTERS.md ' payonce.conf(5) '
+has RUNS.md 'payonce-run(1) has all options'
 has DESIGN.md "mark.sql\` in the sources)"
 
 if [ $# -eq 0 ]; then

@@ -106,7 +106,7 @@ unshare --mount --pid --fork --kill-child --mount-proc="$top/root/proc" \
 	chroot "$top/root" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C \
 	DEBIAN_FRONTEND=noninteractive sh /inside.sh || exit 1
 
-echo 'by doc/APPLICATION.md:'
+echo 'by etc/examples/studio/README.md:'
 node "$srcdir/tests/application/manual.mjs" "$top/studio" || exit 1
 
 # --- with systemd, which runs the same as a service of its own --------------------

@@ -1,4 +1,4 @@
-"""The samples of output in API.md and RUNBOOK.md are what a new sandbox prints.
+"""The samples of output in HTTP.md and RUNBOOK.md are what a new sandbox prints.
 
 In a sample, an ellipsis stands for any text, and a time, a duration, a name or an id for any other.
 """
@@ -48,8 +48,8 @@ class Samples(TestCase):
             self.assertEqual(sample, actual)
 
     def test_the_task_api(self):
-        task, job, error = (json.loads(guide("json", number)) for number in (1, 2, 3))
-        first = re.search(r"(?m)(^    .*\n)+", (SOURCES / "doc/API.md").read_text())[0]
+        task, job, error = (json.loads(guide("json", number, "doc/reference/HTTP.md")) for number in range(3))
+        first = re.search(r"(?m)(^    .*\n)+", (SOURCES / "doc/APPLICATION.md").read_text())[0]
         self.compare(task, json.loads(shell(first)))
         self.assertEqual((box.dir.parent / "fox.png").read_bytes()[1:4], b"PNG")
         steps = {"still": json.loads(guide("json"))["steps"]["still"]}

@@ -87,7 +87,7 @@ class Sdks(TestCase):
         self.assertEqual(json.loads(re.sub(r"Answer \d+", "Answer", output)), dict.fromkeys(texts, "Answer") | others)
 
     def test_the_manuals_section_on_vercels_sdk(self):
-        section = (SOURCES / "doc/GATEWAY.md").read_text().partition("## Use Vercel's AI SDK")[2]
+        section = (SOURCES / "doc/reference/SDKS.md").read_text().partition("## Use Vercel's AI SDK")[2]
         program = re.search(r"(?s)```js\n(.*?)```", section)[1] + VERCEL
         directory = testcase.scratch()
         (directory / "node_modules").symlink_to(os.environ["NODE_PATH"])

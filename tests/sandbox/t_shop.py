@@ -1,4 +1,4 @@
-"""Runs API.md's tests of the shop against a sandbox that has API.md's configuration."""
+"""Runs the guide's tests of the shop against a sandbox that has the guide's configuration."""
 
 import collections
 import json
@@ -33,7 +33,7 @@ class Shop(TestCase):
 
     def test_typescript(self):
         task_clients.install_typescript()
-        (task_clients.project() / "shop.test.ts").write_text(guide("ts", -1))
+        (task_clients.project() / "shop.test.ts").write_text(task_clients.typescript("shop.test.ts"))
         self.check(shutil.which("node"), "--no-warnings", "--test", "shop.test.ts")
 
     def test_python(self):
@@ -92,6 +92,18 @@ class Credits(TestCase):
         self.assertIn("CheckViolation", self.shop(BUY.format(id="too dear", script={})))
         charges = [float(json.loads(line)["charged"]) for line in ledger.read_text().splitlines()[before:]]
         self.assertEqual(charges, [0.04, 0, 3.2, 0.04, 0, 0, 0])
+
+
+class OwnTransaction(TestCase):
+    def test_a_repeat_orders_one_job(self):
+        box.session.execute("CREATE TABLE film (id text PRIMARY KEY, job_id bigint)")
+        job = json.dumps({"steps": {"portrait": {"kind": "portrait", "input": {"prompt": "a fox"}}}})
+        words = "psql", "-Xq", "-v", "ON_ERROR_STOP=1", "-v", f"job={job}", "-v", "id=film-1", box.session.conninfo
+        for _ in range(2):
+            subprocess.run(words, input=guide("sql", 1), text=True, check=True)
+        query = "SELECT string_agg(status::text, ',') FROM film JOIN payonce.generation_task USING (job_id)"
+        processes.wait(lambda: box.session.execute(query) == "SUCCEEDED", "the portrait")
+        self.assertEqual(box.session.execute("SELECT count(*) FROM payonce.job WHERE dedupe_key = 'film-1'"), "1")
 
 
 class Limits(TestCase):

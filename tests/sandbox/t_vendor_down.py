@@ -1,6 +1,7 @@
-"""Runs API.md's recipe for a vendor's outage against a sandbox, and judges the mock's bill."""
+"""Runs the guide's recipe for a vendor's outage against a sandbox, and judges the mock's bill."""
 
 import json
+import os
 import subprocess
 import unittest
 import urllib.request
@@ -18,6 +19,13 @@ def add(steps, add=orders.add, **order):
 orders.add = add
 portraits.buy({order!r}, "ann", shop.upload("ann", b"\\x89PNG\\r\\n\\x1a\\n"), "a fox")
 """
+CAPTION = """
+import captions, json, pathlib
+file = pathlib.Path("order.json")
+stream = captions.caption(json.loads(file.read_text()), lambda order: file.write_text(json.dumps(order)))
+print(*(choice.delta.content or "" for chunk in stream for choice in chunk.choices), sep="")
+"""
+CHATS = "kind gpt { provider = openai_chat }  kind oss { provider = groq }\n"
 
 
 def outage(how):
@@ -71,7 +79,7 @@ class Recipe(TestCase):
 
     def settle(self):
         """Returns the customer's credits, and the steps that the vendors have billed."""
-        step(self.order, "spare", "t.finished_at IS NOT NULL")
+        step(self.order, "alternate", "t.finished_at IS NOT NULL")
         shop(f"shop.advance({self.order!r}); assert not orders.all_open()")
         rows = map(json.loads, (box.dir / "ledger.jsonl").read_text().splitlines()[self.ledger :])
         query = "SELECT step FROM payonce.generation_task WHERE id = %s"
@@ -86,16 +94,16 @@ class Recipe(TestCase):
         outage("503/fal")
         self.buy()
         self.pass_deadline()
-        self.assertEqual(self.settle(), (4, ["spare"]))
+        self.assertEqual(self.settle(), (4, ["alternate"]))
 
     def test_the_button_reaches_the_fallback(self):
         task = self.park()
         box.payonce("hold", "portrait", "--note", "as the breaker would")
         self.press(task, "requeue")
         self.pass_deadline()
-        self.assertEqual(self.settle(), (4, ["portrait", "spare"]))
+        self.assertEqual(self.settle(), (4, ["portrait", "alternate"]))
         job = box.value(f"SELECT job_id FROM payonce.generation_task WHERE id = {task['id']}")["job_id"]
-        self.assertEqual(shop(f"print(portraits.picture({job})['step'])"), "spare\n")
+        self.assertEqual(shop(f"print(portraits.picture({job})['step'])"), "alternate\n")
 
     def test_giving_up_refunds(self):
         self.press(self.park(), "failed")
@@ -133,7 +141,33 @@ class Recipe(TestCase):
         self.pass_deadline()
         # The breaker may have counted the failures of earlier cases.
         lost = step(self.order, "portrait", "true")["attempt"] - 1
-        self.assertEqual((lost in (1, 2, 3), self.settle()), (True, (4, ["portrait"] * lost + ["spare"])))
+        self.assertEqual((lost in (1, 2, 3), self.settle()), (True, (4, ["portrait"] * lost + ["alternate"])))
+
+
+class Stream(TestCase):
+    def setUp(self):
+        self.order = top / "order.json"
+        self.order.write_text(json.dumps({"id": str(uuid.uuid4()), "prompt": "a fox", "vendor": "openai"}))
+        self.before = box.value("SELECT coalesce(max(id), 0) AS id FROM payonce.generation_task")["id"]
+        self.addCleanup(box.payonce, "release", "--all")
+
+    def caption(self):
+        """Returns the kinds that have been billed in this case."""
+        environment = processes.ENVIRONMENT | {"PAYONCE_URL": box.url, "PAYONCE_KEY": box.key}
+        words = os.environ["PAYONCE_SDK_PYTHON"], "-c", CAPTION
+        self.assertIn("Answer", subprocess.check_output(words, cwd=top, env=environment, text=True))
+        rows = map(json.loads, (box.dir / "ledger.jsonl").read_text().splitlines())
+        query = "SELECT kind FROM payonce.generation_task WHERE id = %s"
+        return [box.session.execute(query, row["task"]) for row in rows if int(row["task"]) > self.before]
+
+    def test_a_good_day_stays_with_the_first_vendor(self):
+        self.assertEqual((self.caption(), self.caption()), (["gpt"], ["gpt"]))
+
+    def test_a_held_kind_falls_back_and_is_not_bought_later(self):
+        box.payonce("hold", "gpt", "--note", "as the breaker would")
+        self.assertEqual(self.caption(), ["oss"])
+        box.payonce("release", "gpt")
+        self.assertEqual(self.caption(), ["oss"])
 
 
 if __name__ == "__main__":
@@ -141,10 +175,11 @@ if __name__ == "__main__":
     offline.enter()
     task_clients.install_python()
     top = testcase.scratch()
-    for name, number in ("shop", 0), ("orders", 1), ("portraits", 3):
+    for name, number in ("shop", 0), ("orders", 1), ("portraits", 2), ("captions", 3):
         (top / f"{name}.py").write_text(guide("python", number))
     # The recipe's section for the client takes the place of the first one.
     settings = "".join(line for line in guide("conf").splitlines(True) if not line.startswith("client"))
+    settings += CHATS
     hooks = Scripted(lambda _: (200, {}, ""))
     box = offline.Sandbox(offline.SERVICE + settings + guide("conf", 1), "--webhook", f"shop={hooks.url}").start()
     key = box.payonce("gateway", "--add", "shop").split("again: ")[1].split()[0]

@@ -11,7 +11,15 @@ import re
 import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-USER_DOCS = "README.md", "clients/README.md", "doc/*.md", "doc/*.[158]", "doc/openapi.json", "etc/examples/**/*"
+USER_DOCS = (
+    "README.md",
+    "clients/README.md",
+    "doc/*.md",
+    "doc/reference/*.md",
+    "doc/*.[158]",
+    "doc/openapi.json",
+    "etc/examples/**/*",
+)
 COMMAND_PAGES = "payonce.1", "payonce-batch.1", "payonce-run.1"
 ENTRY_FILES = {"python": "clients/python/payonce_client/__init__.py", "typescript": "clients/typescript/src/index.ts"}
 KEY_PAGES = "payonce.conf.5", "provider.conf.5"
@@ -46,7 +54,8 @@ def passages():
     """The sections of all pages, and the paragraphs of the examples."""
     found = []
     for path, text in pages().items():
-        boundary = r"\n\n" if TOP / "etc" in path.parents else r"(?m)^(?=#+ |\.S[HS] )"
+        is_code = TOP / "etc" in path.parents and path.suffix != ".md"
+        boundary = r"\n\n" if is_code else r"(?m)^(?=#+ |\.S[HS] )"
         found += re.split(boundary, text)
     return found
 
@@ -60,7 +69,7 @@ def passages_about(name):
     """Where the docs describe a function, table or view."""
     found = [text for text in passages() if re.search(rf"\bpayonce\.{name}\b", text)]
     # This section lists views without their schema, each row with its columns.
-    views = re.search(r"(?s)\n## Views\n(.*?)\n## ", page("SQL.md"))[1]
+    views = re.search(r"(?s)\n## Views\n(.*?)\n## ", page("reference/SQL.md"))[1]
     for entry in re.findall(r"(?m)^\| `.*", views):
         if name in words(entry.split("|")[1]):
             found.append(entry)

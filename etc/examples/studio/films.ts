@@ -1,4 +1,4 @@
-// films.ts - all of the studio's SQL.  doc/SQL.md is the reference.
+// films.ts - all of the studio's SQL.  doc/reference/SQL.md is the reference.
 import { Pool, type PoolClient } from "pg";
 
 export type Wish = { scene: string; words: string; mock?: object };

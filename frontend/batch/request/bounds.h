@@ -6,7 +6,7 @@
 
 #include "frontend/batch/batch.h"
 
-/* From the firmest to the weakest; doc/COSTS.md explains the terms. */
+/* From the firmest to the weakest; doc/reference/LIMITS.md has the terms. */
 enum bounds_class {
 	BOUNDS_FIRM,
 	BOUNDS_MAXIMUM,		/* firm, by the model's documented maximum */

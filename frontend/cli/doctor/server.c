@@ -91,7 +91,8 @@ check_standby(struct doctor *d)
 
 	if (res != NULL && db_bool(res, 0, "is_missing"))
 		doctor_say(d, HEALTH_WARN, "standby", "set up a synchronous "
-		    "standby, or remove lossless_failover; see DEPLOYMENT.md",
+		    "standby, or remove lossless_failover; see "
+		    "reference/CLUSTERS.md",
 		    "lossless_failover is set, but PostgreSQL has no "
 		    "synchronous standby, so a failover could pay twice");
 	PQclear(res);
@@ -129,9 +130,9 @@ doctor_settings(struct doctor *d)
 			    db_text(res, 0, "system_id"),
 			    db_text(res, 0, "timeline"));
 		if (!is_lossless && db_i64(res, 0, "timeline", 0) > UINT32_MAX)
-			doctor_say(d, HEALTH_WARN, "timeline", "see Managed "
-			    "PostgreSQL in DEPLOYMENT.md", "WAL functions are "
-			    "refused: each restart counts as a failover");
+			doctor_say(d, HEALTH_WARN, "timeline", "see \"Managed "
+			    "PostgreSQL\" in DEPLOYMENT.md", "WAL functions "
+			    "are refused: each restart counts as a failover");
 		PQclear(res);
 		if (is_lossless)
 			check_standby(d);

@@ -1,4 +1,4 @@
-"""The table of API.md's shop, as files in the current directory.
+"""The table of the guide's shop, as files in the current directory.
 
 A test can pause one read: the file pause-NAME becomes "paused", and the read returns once that is deleted.
 The file "blocked" says that somebody has had to wait for a lock.

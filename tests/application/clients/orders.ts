@@ -1,4 +1,4 @@
-// orders.ts - the table of API.md's shop, as files in the current directory. orders.py describes its pauses.
+// orders.ts - the table of the guide's shop, as files in the current directory. orders.py describes its pauses.
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:net";

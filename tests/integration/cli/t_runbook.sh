@@ -31,11 +31,13 @@ service()
 	esac
 }
 
-# try HEADING: its commands, one after another; the last one's words are kept
+# try HEADING [PAGE]: its commands, one after another; the last one's words are
+# kept.  The page is the runbook, unless another is named.
 try()
 {
-	sections=$((sections + 1))
-	sed -n "/^## $1/,/^## /s/^    //p" "$page" | sed -e "s|HOST|$host|" \
+	[ $# = 2 ] || sections=$((sections + 1))
+	sed '/^```/,/^```/d' "$srcdir/doc/${2:-RUNBOOK.md}" |
+		sed -n "/^## $1/,/^## /s/^    //p" | sed -e "s|HOST|$host|" \
 		-e "s|/etc/payonce/secrets|$dir/secrets|" -e "s|new.key|$top/&|" \
 		-e "s|/var/lib/payonce|$dir/state|" -e "s|/new/place|$top/moved|" \
 		-e "s|host=DB|host=$there|" -e 's|ADMIN|admin|' \
@@ -88,7 +90,7 @@ sql "SET session_replication_role = replica; UPDATE payonce.generation_task
 try 'Tasks are parked'
 told '4 parked tasks, at risk: \$0.12'
 told 'task 3 would be pending'
-try 'A provider is down'
+try 'A vendor is down'
 
 # --- a key that was withdrawn ----------------------------------------------------------
 mock key/a-new-key
@@ -102,7 +104,7 @@ try 'Requests keep failing'
 told 'submit: http 401'
 DATABASE_URL="host=$dir/run port=5432 user=payonce dbname=payonce"
 export DATABASE_URL
-try 'Vendor batches'
+try 'Vendor batches' reference/FINDINGS.md
 told 'carrier | kind | status'
 echo a-new-key >"$top/new.key"
 try 'A key is refused'
@@ -197,7 +199,7 @@ rm -rf "$dir/pg"
 mv "$top/copy" "$dir/pg"
 up
 gone
-try 'The database failed over'
+try 'After a restore'
 is 'the bill' "$(wc -l <"$dir/ledger.jsonl")" "$bill"
 
 # --- its files are gone with it -----------------------------------------------------------------
@@ -216,10 +218,10 @@ is 'the host that ran the step' "$(sql "SELECT DISTINCT host FROM
 	payonce.task_event WHERE task_id = $id AND host IS NOT NULL")" "$here"
 
 # --- a planned move, and a new version ---------------------------------------------------------
-try 'Moving a host'
+try 'Moving a host' reference/CLUSTERS.md
 checks=$((checks + 1))
 [ -d "$top/moved/receipts" ] || fail 'the receipts did not move along'
-try 'Upgrading'
+try 'Upgrade a service' UPGRADING.md
 image '{"prompt": "a fox at the end"}' --wait >/dev/null
 is 'the status of a picture after all that' $? 0
 
@@ -234,7 +236,7 @@ there=$(cat "$top/there")
 roles() { psql -X -q -A -t "host=$there user=postgres dbname=postgres" -c "$1"; }
 roles 'CREATE ROLE admin LOGIN CREATEROLE CREATEDB'
 echo '*:*:*:*:SECRET' >"$top/pgpass"
-try 'Two hosts'
+try 'Managed PostgreSQL' DEPLOYMENT.md
 is 'the roles that stay' "$(roles "SELECT string_agg(rolname, ',' ORDER BY
 	rolname) FROM pg_roles WHERE rolname !~ '^pg_'")" admin,pay,postgres,shop
 checks=$((checks + 1))
@@ -242,10 +244,10 @@ grep -q 'CREATE TABLE payonce.generation_task' "$top/pay.sql" ||
 	fail 'the dump has no tasks'
 exec 4>&-
 wait "$managed"
-# tests/application/t_film.py runs the section on local programs, and
-# tests/application/manual.mjs those on keys and backups.  The one on results
-# has no block of commands; tests/gateway/t_vendor_waits.py follows it.
-is 'the sections' $((sections + 4)) "$(grep -c '^## ' "$page")"
+# tests/application/manual.mjs runs the sections on keys and backups.  Four have
+# no block of commands: the alerts, local programs, the reference, and results,
+# which tests/gateway/t_vendor_waits.py follows.
+is 'the sections' $((sections + 6)) "$(grep -c '^## ' "$page")"
 down
 echo "$checks checks, $failures failures"
 [ "$failures" = 0 ]

@@ -19,7 +19,7 @@ from harness import testcase
 from harness.postgres import Refused, Session
 from harness.testcase import TestCase
 
-GUIDE = testcase.LIB.parents[1] / "doc/APPLICATION.md"
+GUIDE = testcase.LIB.parents[1] / "etc/examples/studio/README.md"
 ESTIMATE, PARKED, ENDED = 3, "OUTCOME_UNKNOWN", ("SUCCEEDED", "FAILED", "CANCELED")
 WEIGHTS = {"work": 14, "finish": 3, "refuse": 3, "fail": 2, "lose": 3, "redo": 3, "revert": 3, "respell": 2}
 WEIGHTS |= {"toggle": 3, "repeat": 1, "cancel": 1, "cancel_job": 1, "retry": 3, "decide": 3, "sweep": 1}
@@ -33,7 +33,7 @@ def setUpModule():
     db = Session(os.environ["PAYONCE_TEST_PG"] + " dbname=stories options='-c synchronous_commit=off'")
     subprocess.check_output([os.environ.get("PAYONCE", "./payonce"), "-d", db.conninfo, "migrate"])
     db.execute((testcase.LIB / "claim.sql").read_text())
-    db.execute((GUIDE.parents[1] / "etc/examples/studio/schema.sql").read_text())
+    db.execute(GUIDE.with_name("schema.sql").read_text())
     db.execute(f"""INSERT INTO customer VALUES ('ann');
         INSERT INTO payonce.kind (kind, estimate, currency, events, by_host)
         VALUES ('clip', {ESTIMATE}, 'USD', NULL, 'a'), ('webhook-shop', NULL, NULL, '{{job.ended}}', 'a')""")

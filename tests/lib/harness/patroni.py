@@ -48,8 +48,8 @@ def shell(script):
 
 
 def runbook_commands():
-    """Those of the section on two hosts, up to its backup, for this cluster."""
-    section = (SOURCES / "doc/RUNBOOK.md").read_text().partition("## Two hosts")[2].partition("Back up")[0]
+    """Those of the section on a managed PostgreSQL, up to its backup, for this cluster."""
+    section = (SOURCES / "doc/DEPLOYMENT.md").read_text().partition("## Managed PostgreSQL")[2].partition("Back up")[0]
     section = section.replace("host=DB", f"host={','.join(ADDRESSES.values())} target_session_attrs=primary")
     return re.findall(r"(?m)^    (.*)", section.replace("ADMIN", "admin").replace("/etc/payonce", ETC))
 

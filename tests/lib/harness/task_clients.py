@@ -1,4 +1,4 @@
-"""The packages of clients/, installed outside the checkout, and applications that call them or API.md's shop."""
+"""The packages of clients/, installed outside the checkout, and applications that call them or the guide's shop."""
 
 import base64
 import functools
@@ -21,9 +21,18 @@ RUNTIMES = {
 }
 
 
-def guide(language, number=0):
-    """A block of code in API.md.  Those in Python are the shop, its orders, the film, the portraits and a test."""
-    return re.findall(f"(?s)```{language}\n(.*?)```", (SOURCES / "doc/API.md").read_text())[number]
+def guide(language, number=0, page="doc/APPLICATION.md"):
+    """A block of code.  The guide's Python is the shop, its orders, the portraits, the caption and a test."""
+    return re.findall(f"(?s)```{language}\n(.*?)```", (SOURCES / page).read_text())[number]
+
+
+def typescript(name):
+    """A file of the guide's shop in TypeScript."""
+    return (SOURCES / "etc/examples/portraits" / name).read_text()
+
+
+def film():
+    return guide("python", page="etc/examples/portraits/README.md")
 
 
 def need_tools():
@@ -43,11 +52,14 @@ def project():
     top = testcase.scratch() / "project"
     shutil.copytree(SOURCES / "tests/application/clients", top)
     (top / "package.json").write_text('{"type": "module"}')
-    for language, suffix, minute, moment in ("ts", "ts", "60_000", "200"), ("python", "py", "sleep(60)", "sleep(0.2)"):
-        (top / f"shop.{suffix}").write_text(guide(language))
-        (top / f"hasty_shop.{suffix}").write_text(guide(language).replace(minute, moment))
+    for suffix, code, minute, moment in (
+        ("ts", typescript("shop.ts"), "60_000", "200"),
+        ("py", guide("python"), "sleep(60)", "sleep(0.2)"),
+    ):
+        (top / f"shop.{suffix}").write_text(code)
+        (top / f"hasty_shop.{suffix}").write_text(code.replace(minute, moment))
     for name in "shop", "hasty_shop":
-        (top / f"{name}_of_films.py").write_text((top / f"{name}.py").read_text() + guide("python", 2))
+        (top / f"{name}_of_films.py").write_text((top / f"{name}.py").read_text() + film())
     return top
 
 

@@ -165,7 +165,7 @@ BEGIN
 	IF v_fault IS NOT NULL THEN
 		RAISE EXCEPTION 'payonce: step %: %', p_name, v_fault
 		    USING ERRCODE = 'invalid_parameter_value',
-		    HINT = coalesce(v_hint, 'see JOBS in payonce(1)');
+		    HINT = coalesce(v_hint, 'see "Jobs" in reference/SQL.md');
 	END IF;
 	RETURN v_names;
 END $$;
