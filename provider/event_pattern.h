@@ -28,7 +28,7 @@ struct event_pattern {
 	size_t nslots;
 };
 
-/* If the event is too large or memory is short, the pattern matches nothing. */
+/* If the event is too large or memory is short, nothing will match. */
 void event_pattern_set(struct event_pattern *, struct jtext event);
 void event_pattern_clear(struct event_pattern *);
 void event_pattern_done(struct event_pattern *);

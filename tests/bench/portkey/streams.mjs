@@ -21,7 +21,7 @@ const beside = (name) => new URL(name, import.meta.url).pathname;
 
 // The streams in flight by their serial numbers, with the time of each write.
 const streams = new Map();
-let serial = 0;
+let serial = 0, onArrival;
 
 async function answer(request, response) {
 	if (request.method === "GET") {
@@ -30,8 +30,9 @@ async function answer(request, response) {
 	}
 	const body = Buffer.concat(await request.toArray()).toString();
 	const stream = streams.get(Number(/stream (\d+)/.exec(body)[1]));
-	const { api, count, gap, sentAt } = stream, start = performance.now();
 	stream.requests++;
+	await onArrival?.();
+	const { api, count, gap, sentAt } = stream, start = performance.now();
 	response.writeHead(200, { "content-type": "text/event-stream" });
 	response.write(api.first(stream.serial));
 	const next = () => {
@@ -112,7 +113,8 @@ async function call(way, api, count, gap) {
 	const start = performance.now(), readAt = [];
 	let rest = "";
 	streams.set(stream.serial, stream);
-	const request = http.request(way.url + api.path, { method: "POST", headers: {
+	const request = http.request(way.url + api.path, { method: "POST",
+	    signal: AbortSignal.timeout(count * gap + 30000), headers: {
 	    authorization: "Bearer a", "content-type": "application/json",
 	    "content-length": body.length, "x-portkey-provider": api.portkey,
 	    "x-portkey-custom-host": vendor } });
@@ -133,6 +135,16 @@ async function call(way, api, count, gap) {
 
 const burst = (size, ramp, ...how) => Promise.all(Array.from({ length: size },
     (_, i) => sleep(i * ramp / size).then(() => call(...how))));
+
+// Starts the workers, opens connections and warms the JIT.  The vendor holds
+// the streams until all have arrived, so that none reuses what another had.
+async function warmUp(way, api, size) {
+	const { promise, resolve } = Promise.withResolvers();
+	let arrived = 0;
+	onArrival = () => ++arrived < size ? promise : resolve();
+	await burst(size, 0, way, api, 25, GAP_MS);
+	onArrival = undefined;
+}
 
 // A process may end while it is read.
 const readProc = (path) => fs.promises.readFile(`/proc/${path}`, "utf8").catch(() => "");
@@ -188,9 +200,9 @@ for (const name of chosen("APIS", "chat responses messages")) {
 		way.url = await configure(way, name);
 	for (const size of chosen("STREAMS", "50 100").map(Number)) {
 		const turns = new Map(ways.map((way) => [way, []]));
-		// This starts the workers, opens connections and warms the JIT.
 		for (const way of ways)
-			await burst(size, 0, way, apis[name], 30, GAP_MS);
+			await warmUp(way, apis[name], size);
+		console.error(`measuring ${size} streams of ${name}`);
 		// The machine's speed drifts, so every other turn reverses the order.
 		for (let turn = 0; turn < Number(process.env.TURNS ?? 1); turn++)
 			for (const way of turn % 2 ? ways.toReversed() : ways)

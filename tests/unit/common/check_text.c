@@ -91,7 +91,7 @@ START_TEST(escaped_text_stays_byte_for_byte)
 			if (round % 2 == 0 && rand_r(&seed) % 8 == 0)
 				text[len++] = (char)rand_r(&seed);
 			else
-				len = (size_t)(stpcpy(text + len, piece) - text);
+				len += strlcpy(text + len, piece, 5);
 		}
 		buf_reset(&got);
 		buf_reset(&want);
