@@ -35,7 +35,8 @@ EXTRA_DIST += bundle/README.md etc/examples/portraits/README.md \
 	etc/examples/studio/README.md
 # the reference
 EXTRA_DIST += doc/BENCHMARKS.md doc/OLD-NEWS.md doc/PROMISE.md doc/openapi.json \
-	doc/reference/CLUSTERS.md doc/reference/CONTAINERS.md \
+	doc/reference/CLUSTERS.md doc/reference/CONSOLE.md \
+	doc/reference/CONTAINERS.md \
 	doc/reference/FINDINGS.md doc/reference/GLOSSARY.md \
 	doc/reference/HTTP.md doc/reference/LIMITS.md \
 	doc/reference/PROVIDERS.md doc/reference/RETENTION.md \

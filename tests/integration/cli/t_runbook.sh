@@ -244,10 +244,10 @@ grep -q 'CREATE TABLE payonce.generation_task' "$top/pay.sql" ||
 	fail 'the dump has no tasks'
 exec 4>&-
 wait "$managed"
-# tests/application/manual.mjs runs the sections on keys and backups.  Four have
-# no block of commands: the alerts, local programs, the reference, and results,
-# which tests/gateway/t_vendor_waits.py follows.
-is 'the sections' $((sections + 6)) "$(grep -c '^## ' "$page")"
+# tests/application/manual.mjs runs the sections on keys and backups.  Five have
+# no block of commands: the alerts, the console, local programs, the reference,
+# and results, which tests/gateway/t_vendor_waits.py follows.
+is 'the sections' $((sections + 7)) "$(grep -c '^## ' "$page")"
 down
 echo "$checks checks, $failures failures"
 [ "$failures" = 0 ]
