@@ -14,6 +14,8 @@ PAGES = [
     for path in TOP.glob(pattern)
 ]
 PRODUCT = "common", "conf", "frontend", "proto", "provider", "sql", "supervisor", "transfer", "worker"
+OTHER_TEXTS = "doc/*.[158]", "doc/openapi.json", "etc/*.in", "etc/**/*.conf", "etc/**/*.yml", "etc/examples/*.*"
+OTHER_TEXTS += "debian/payonce*.*", "container/payonce*", "frontend/**/*.py", "frontend/**/*.cjs", "quickstart"
 PAGE = r"(?:(?:reference|internals)/)?[A-Z][A-Z-]+\.md|(?:payonce|provider)[\w.-]*\(\d\)"
 # A section has its title in quotation marks or in capitals.  A name is a function's, or follows "see".
 MENTION = re.compile(
@@ -53,7 +55,7 @@ def texts_for_users():
             yield path, string.replace('\\"', '"').replace("\\n", " ")
     for path in sorted(TOP.glob("sql/functions/**/*.sql")):
         yield path, re.sub(r"'\s*\n\s*'", "", re.sub(r"(?m)^\s*--.*", "", path.read_text()))
-    for pattern in "doc/*.[158]", "doc/openapi.json", "etc/*.in", "etc/*.conf", "debian/*.README.Debian":
+    for pattern in OTHER_TEXTS:
         for path in sorted(TOP.glob(pattern)):
             yield path, re.sub(r"\\f[BIPR]|\\(?=[-\"])", "", path.read_text())
 

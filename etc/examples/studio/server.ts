@@ -1,4 +1,4 @@
-// server.ts - a web application that sells films; see README.md.
+// server.ts - a web application that sells films; the manual has its README.
 // It has no login, so it listens on loopback and serves one customer.
 import { readFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
