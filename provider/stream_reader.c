@@ -18,17 +18,21 @@
 
 enum { SUMMARY_MAX = 256 << 10, MEMBER_MAX = 32 << 10, MEMBERS_MAX = 256 };
 
+static constexpr size_t SHORT_EVENT = 2048;
+
 void
 stream_reader_init(struct stream_reader *s, const struct provider *p)
 {
 	*s = (struct stream_reader){ .provider = p };
 	buf_init(&s->summary, SUMMARY_MAX);
+	buf_init(&s->clean, 6 * SHORT_EVENT + 64);
 }
 
 void
 stream_reader_done(struct stream_reader *s)
 {
 	buf_done(&s->summary);
+	buf_done(&s->clean);
 	event_pattern_done(&s->plain);
 	poll_verdict_done(&s->links);
 }
@@ -289,11 +293,15 @@ stream_reader_add(struct stream_reader *s, const char *data, size_t len)
 		return 0;
 	}
 
-	SCOPED_BUF struct buf clean = { .max = 6 * len + 64 };
-	int rc = jtext_clean(data, len, &clean);
+	SCOPED_BUF struct buf own = { .max = 6 * len + 64 };
+	struct buf *clean = len <= SHORT_EVENT ? &s->clean : &own;
+
+	buf_reset(clean);
+
+	int rc = jtext_clean(data, len, clean);
 
 	if (rc == 0)
-		rc = add_event(s, jtext_of(&clean));
+		rc = add_event(s, jtext_of(clean));
 	return rc == PO_ENOMEM ? rc : 0;
 }
 

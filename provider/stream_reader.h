@@ -13,6 +13,7 @@ struct stream_reader {
 	const struct provider	*provider;
 	/* The first, the final and all usage events, merged into one object. */
 	struct buf		 summary;
+	struct buf		 clean;		/* room for a short event */
 	struct poll_verdict	 links;		/* only its artifacts */
 	struct fees		 fees;		/* of all events */
 	/* The latest event, if it has added nothing but output. */

@@ -324,18 +324,14 @@ recording_close(struct recording *r)
 	buf_done(&r->unwritten);
 }
 
-bool
-recording_read(int fd, struct recording_info *ret)
+static bool
+parse_line(const char text[RECORDING_LINE], struct recording_info *ret)
 {
-	char	 line[RECORDING_LINE + 1] = "", again[RECORDING_LINE];
+	char	 line[RECORDING_LINE + 1] = "";
 	char	*words[8], *rest = line;
 	int64_t	 state, status;
 
-	/* A read is not atomic against a write, so it is done twice. */
-	if (pread(fd, line, RECORDING_LINE, 0) != RECORDING_LINE ||
-	    pread(fd, again, RECORDING_LINE, 0) != RECORDING_LINE ||
-	    memcmp(line, again, RECORDING_LINE) != 0)
-		return false;
+	memcpy(line, text, RECORDING_LINE);
 	for (size_t i = 0; i < countof(words); i++)
 		if ((words[i] = strsep(&rest, " ")) == NULL)
 			return false;
@@ -355,5 +351,36 @@ recording_read(int fd, struct recording_info *ret)
 	ret->status = (int)status;
 	(void)snprintf(ret->token, sizeof(ret->token), "%s", words[5]);
 	(void)snprintf(ret->object, sizeof(ret->object), "%s", words[6]);
+	return true;
+}
+
+bool
+recording_reread(int fd, struct recording_seen *seen)
+{
+	char line[RECORDING_LINE], again[RECORDING_LINE];
+	struct recording_info info;
+
+	if (pread(fd, line, RECORDING_LINE, 0) != RECORDING_LINE)
+		return false;
+	if (line[0] != '\0' && memcmp(line, seen->line, RECORDING_LINE) == 0)
+		return true;
+	/* A read is not atomic against a write, so it is done twice. */
+	if (pread(fd, again, RECORDING_LINE, 0) != RECORDING_LINE ||
+	    memcmp(line, again, RECORDING_LINE) != 0 ||
+	    !parse_line(line, &info))
+		return false;
+	memcpy(seen->line, line, RECORDING_LINE);
+	seen->info = info;
+	return true;
+}
+
+bool
+recording_read(int fd, struct recording_info *ret)
+{
+	struct recording_seen seen = {};
+
+	if (!recording_reread(fd, &seen))
+		return false;
+	*ret = seen.info;
 	return true;
 }

@@ -42,6 +42,12 @@ struct recording_info {
 	bool			 has_credential; /* it is not kept */
 };
 
+/* What a reader has last found in the status line.  It starts as zeros. */
+struct recording_seen {
+	char			 line[RECORDING_LINE];
+	struct recording_info	 info;
+};
+
 /* After an error the writer does nothing more, and the file never ends. */
 struct recording {
 	int			 fd;
@@ -81,5 +87,7 @@ void	recording_close(struct recording *);
 bool	recording_has_writer(int fd);
 /* False while there is no valid status line. */
 bool	recording_read(int fd, struct recording_info *ret);
+/* The same into seen->info, at less cost while the line stays as it was. */
+bool	recording_reread(int fd, struct recording_seen *seen);
 
 #endif

@@ -17,10 +17,15 @@ enum { CHECK_LOCAL_MS = 100, CHECK_MAX_MS = 1000, PART = 1 << 20 };
 void
 paid_call_schedule(struct call *c)
 {
-	int64_t	 ms = mono_diff_ms(mono_now(), c->arrived_at);
+	const struct mono now = mono_now();
+	int64_t	 ms = mono_diff_ms(now, c->arrived_at);
 
 	ms = c->paid.is_local ? CHECK_LOCAL_MS + ms : 1 + ms / 16;
-	c->due_at = mono_add_ms(mono_now(), MIN(ms, CHECK_MAX_MS));
+	/* Streams are due at the same moment, so one statement polls them. */
+	if (c->caller.state == CALLER_RECEIVING && ms >= CHECK_MAX_MS)
+		ms = CHECK_MAX_MS -
+		    mono_diff_ms(now, (struct mono){}) % CHECK_MAX_MS;
+	c->due_at = mono_add_ms(now, MIN(ms, CHECK_MAX_MS));
 }
 
 bool

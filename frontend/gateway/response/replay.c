@@ -224,7 +224,6 @@ has_lost_writer(const struct call *c)
 static void
 pump(struct call *c)
 {
-	struct recording_info	 info;
 	struct stat		 st;
 	bool			 is_ended;
 
@@ -234,9 +233,12 @@ pump(struct call *c)
 	c->replay.is_abandoned |= has_lost_writer(c);
 	/* The size first: the status line is written before the last bytes. */
 	if (!caller_is_open(&c->caller) || fstat(c->replay.fd, &st) == -1 ||
-	    !recording_read(c->replay.fd, &info) ||
-	    strcmp(info.token, c->token) != 0)
+	    !recording_reread(c->replay.fd, &c->replay.seen) ||
+	    strcmp(c->replay.seen.info.token, c->token) != 0)
 		return;
+
+	const struct recording_info info = c->replay.seen.info;
+
 	is_ended = info.state >= RECORDING_COMPLETE && st.st_size == info.size;
 	own(c, info.object);
 	own_files(c, info.object);
