@@ -10,9 +10,11 @@
 #include <malloc.h>
 #include <stdarg.h>
 #include <stdckdint.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static unsigned long	mem_countdown;		/* 0: off */
 static unsigned long	mem_asked;
@@ -117,6 +119,41 @@ mem_trim(void)
 {
 #ifdef __GLIBC__
 	(void)malloc_trim(0);
+#endif
+}
+
+#if defined(__GLIBC__) && !defined(PAYONCE_SANITIZED)
+/* Takes blocks of that length for good, until one comes from the heap's top. */
+static void
+mem_fill_gaps_of(size_t len)
+{
+	static void **taken;	/* a list, so that no leak checker objects */
+	const struct mallinfo2 heap = mallinfo2();
+	const uintptr_t top = (uintptr_t)sbrk(0) - heap.keepcost;
+
+	for (size_t used = len; used <= heap.fordblks; used += len) {
+		void **block = (void **)malloc(len);
+
+		if (block == NULL)
+			return;
+		*block = (void *)taken;
+		taken = block;
+		if ((uintptr_t)block >= top)
+			return;
+	}
+}
+#endif
+
+void
+mem_fill_gaps(void)
+{
+#if defined(__GLIBC__) && !defined(PAYONCE_SANITIZED)
+	(void)malloc_trim(0);	/* This also merges the small gaps. */
+	for (size_t len = 4096; len > 1024; len -= 512)
+		mem_fill_gaps_of(len);
+	/* glibc keeps separate lists for each of these lengths. */
+	for (size_t len = 1024; len > 0; len -= 16)
+		mem_fill_gaps_of(len);
 #endif
 }
 

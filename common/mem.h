@@ -29,6 +29,11 @@ void	 mem_free_secret(void *p, size_t len);
 void	 mem_exit_on_failure(void);
 /* mem_trim() returns free pages to the kernel. */
 void	 mem_trim(void);
+/*
+ * Uses up the free gaps of the heap, in a process that will only fork.  A child
+ * that allocates in such a gap would get a private copy of that whole page.
+ */
+void	 mem_fill_gaps(void);
 
 /*
  * mem_fail_after() makes the n-th allocation from now fail (1 = the next);

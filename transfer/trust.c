@@ -140,10 +140,13 @@ trust_warm_up(const char *ca_file)
 	SSL_CTX *ctx = NULL;
 	SSL *ssl = NULL;
 
-	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
-	    !trust_load(ca_file))
+	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
 		return;
-	/* A ClientHello, written to memory, loads the algorithms. */
+	/*
+	 * A ClientHello, written to memory, loads the algorithms.  Each worker
+	 * writes their reference counts, so they must not lie among the
+	 * certificates, whose pages it only reads.
+	 */
 	if ((ctx = SSL_CTX_new(TLS_client_method())) != NULL &&
 	    (ssl = SSL_new(ctx)) != NULL) {
 		SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
@@ -152,6 +155,7 @@ trust_warm_up(const char *ca_file)
 	SSL_free(ssl);
 	SSL_CTX_free(ctx);
 	ERR_clear_error();
+	(void)trust_load(ca_file);
 }
 
 CURLcode

@@ -17,6 +17,7 @@
 
 #include "common/fdutil.h"
 #include "common/log.h"
+#include "common/mem.h"
 #include "common/process/handoff.h"
 #include "transfer/trust.h"
 
@@ -57,6 +58,7 @@ forkserver_run(const struct worker *w, const char *ca_file)
 		fatal("descriptor %d is not a channel", PROTO_FD);
 	trust_warm_up(ca_file);
 	setproctitle("%s fork server", w->kind);
+	mem_fill_gaps();
 	while (is_open && read(PROTO_FD, &request, 1) == 1) {
 		pid_t pid = -1;
 

@@ -27,6 +27,8 @@
 
 #define SUBMIT_GATE_MS	30000
 
+static constexpr int64_t SUBMIT_TRIM_MS = 500;
+
 static int	submit_build(struct submit *, struct request *);
 static int	submit_intent(struct submit *);
 static int	submit_gate(void *);
@@ -304,6 +306,10 @@ submit_gate_refused(struct submit *s, const char *why)
 static void
 submit_on_out(void *arg)
 {
-	submit_disarm(arg);
+	const struct submit *s = arg;
+	const struct timeval tv = ms_to_timeval(SUBMIT_TRIM_MS);
+
+	submit_disarm(s);
+	(void)event_add(s->ev_trim, &tv);
 	INJECT("submit.sent");
 }

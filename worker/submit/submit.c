@@ -50,6 +50,13 @@ const struct role_ops submit_ops = {
 	.stop = submit_stop,
 };
 
+/* What the handshake has freed is not needed while the provider works. */
+static void
+submit_on_slow(evutil_socket_t, short, void *)
+{
+	mem_trim();
+}
+
 static int
 submit_start(struct worker *w)
 {
@@ -60,7 +67,10 @@ submit_start(struct worker *w)
 	s->w = w;
 	s->ev_retry = event_new(w->base, -1, 0, submit_on_retry, s);
 	s->ev_limit = event_new(w->base, -1, 0, submit_on_limit, s);
-	if (s->ev_retry == NULL || s->ev_limit == NULL) {
+	s->ev_trim = event_new(w->base, -1, 0, submit_on_slow, NULL);
+	if (s->ev_retry == NULL || s->ev_limit == NULL || s->ev_trim == NULL) {
+		if (s->ev_trim != NULL)
+			event_free(s->ev_trim);
 		if (s->ev_retry != NULL)
 			event_free(s->ev_retry);
 		if (s->ev_limit != NULL)
@@ -86,6 +96,7 @@ submit_stop(struct worker *w)
 	http_free(&s->http);
 	event_free(s->ev_retry);
 	event_free(s->ev_limit);
+	event_free(s->ev_trim);
 	mem_free(s);
 	w->state = NULL;
 }
@@ -142,6 +153,7 @@ submit_end(struct submit *s, bool is_stored)
 {
 	(void)event_del(s->ev_retry);
 	(void)event_del(s->ev_limit);
+	(void)event_del(s->ev_trim);
 	s->is_canceled = false;
 	fetch_free(&s->fetch);
 	record_free(s);

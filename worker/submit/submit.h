@@ -92,6 +92,7 @@ struct submit {
 	struct fetch		*fetch;		/* sync: from FETCHING on */
 	struct event		*ev_retry;	/* whatever is tried again */
 	struct event		*ev_limit;	/* ends the paid request */
+	struct event		*ev_trim;	/* if that request is slow */
 	bool			 is_canceled;	/* after it was sent */
 	bool			 has_used_key;	/* for an earlier task */
 	unsigned int		 tries;		/* of the lookup, of reading */
