@@ -24,7 +24,7 @@ struct event_slot {
 /* A struct of zeros matches nothing. */
 struct event_pattern {
 	struct buf text;
-	struct event_slot slots[EVENT_SLOTS_MAX];	/* in the text's order */
+	struct event_slot slots[EVENT_SLOTS_MAX];	/* sorted */
 	size_t nslots;
 };
 
