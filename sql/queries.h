@@ -136,6 +136,7 @@ extern const char	sql_selection_cancel[];
 extern const char	sql_selection_amounts[];
 extern const char	sql_selection_check[];
 extern const char	sql_selection_list[];
+extern const char	sql_selection_retry[];
 extern const char	sql_show_attempts[];
 extern const char	sql_show_task[];
 extern const char	sql_spend_bars[];
@@ -160,5 +161,6 @@ extern const char	sql_trial_budgets[];
 extern const char	sql_trial_task[];
 extern const char	sql_unbilled_list[];
 extern const char	sql_watch_tasks[];
+extern const char	sql_withheld_tasks[];
 
 #endif

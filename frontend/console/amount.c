@@ -70,8 +70,9 @@ void
 amount_buttons(struct page *p, const char *task)
 {
 	SCOPED_ROWS PGresult *res = html_query(p, "SELECT attempt, cost, "
-	    "currency, is_entered FROM payonce.correctable_cost WHERE "
-	    "task_id = $1 ORDER BY attempt", 1, &task);
+	    "currency, is_entered, payonce.form_word(task_id, attempt) FROM "
+	    "payonce.correctable_cost WHERE task_id = $1 ORDER BY attempt", 1,
+	    &task);
 
 	for (int i = 0; i < PQntuples(res); i++) {
 		const char *attempt = db_text(res, i, "attempt");
@@ -79,7 +80,7 @@ amount_buttons(struct page *p, const char *task)
 
 		html_form(p, "/confirm");
 		html_put(p, "<input type=\"hidden\" name=\"id\" "
-		    "value=\"%s.%s\">", task, attempt);
+		    "value=\"%s\">", db_text(res, i, "form_word"));
 		html_put(p, "<p class=\"buttons\">%s ", is_entered ?
 		    "A person entered" : "Without a bill, the books have");
 		put_cost(p, res, i);
@@ -92,8 +93,9 @@ amount_buttons(struct page *p, const char *task)
 bool
 amount_present(struct page *p, const struct selection *s)
 {
-	SCOPED_ROWS PGresult *res = html_query(p, sql_selection_amounts, 2,
-	    (const char *[]){ buf_text(&s->ids), buf_text(&s->attempts) });
+	SCOPED_ROWS PGresult *res = html_query(p, sql_selection_amounts, 3,
+	    (const char *[]){ buf_text(&s->ids), buf_text(&s->attempts),
+	    buf_text(&s->seen) });
 	bool has_any = false;
 
 	for (int i = 0; i < PQntuples(res); i++) {
@@ -103,13 +105,18 @@ amount_present(struct page *p, const struct selection *s)
 		html_put(p, "<p class=\"%s\">Attempt %s of <a href=\"/task/%s\""
 		    ">#%s</a> has ", text_if(s->count == 1, "big"), attempt, id,
 		    id);
+		if (db_text(res, i, "change") != NULL) {
+			html_put(p, "changed since it was shown: %s</p>",
+			    db_text(res, i, "change"));
+			continue;
+		}
 		if (!db_bool(res, i, "is_correctable")) {
 			html_put(p, "no amount to correct</p>");
 			continue;
 		}
 		put_cost(p, res, i);
 		html_put(p, " in the books</p><input type=\"hidden\" "
-		    "name=\"id\" value=\"%s.%s\">", id, attempt);
+		    "name=\"id\" value=\"%s\">", db_text(res, i, "form_word"));
 		has_any = true;
 	}
 	return has_any;

@@ -16,20 +16,11 @@
 
 enum { NOTES_SHOWN = 20 };
 
-static const char	retry_sql[] =
-    "SELECT task_id, is_new, NOT is_new AND refusal IS NULL AS is_repeat, "
-    "CASE WHEN NOT is_new THEN coalesce(refusal, 'already retried as #' || "
-    "retry_id) END AS why FROM payonce.retry_shown($1::bigint[], $2::int[], "
-    "$3, $4)";
-
 void
 bulk_checkbox(struct page *p, const PGresult *res, int row)
 {
-	const char	*status = db_text(res, row, "status");
-
-	if (strcmp(status, "SUCCEEDED") != 0 &&
-	    strcmp(status, "OUTCOME_UNKNOWN") != 0 &&
-	    !text_is_same(db_optional(res, row, "reason"), "not_needed"))
+	if (db_bool(res, row, "is_selectable") &&
+	    strcmp(db_text(res, row, "status"), "OUTCOME_UNKNOWN") != 0)
 		selection_checkbox(p, res, row, false);
 }
 
@@ -234,15 +225,17 @@ put_result(struct page *p, const PGresult *res)
 static int
 act(struct page *p, const struct selection *s)
 {
-	const char *params[] = { buf_text(&s->ids), buf_text(&s->attempts),
-	    p->account->name, html_field(p, "note") };
+	const char *ids = buf_text(&s->ids), *attempts = buf_text(&s->attempts);
 	SCOPED_ROWS PGresult *res = NULL;
 
 	if (is_retry(p))
-		res = db_query(&p->console->actor, retry_sql, 4, params);
+		res = db_query(&p->console->actor, sql_selection_retry, 4,
+		    (const char *[]){ ids, attempts, p->account->name,
+		    html_field(p, "note") });
 	else
-		res = db_query(&p->console->actor, sql_selection_cancel, 3,
-		    params);
+		res = db_query(&p->console->actor, sql_selection_cancel, 4,
+		    (const char *[]){ ids, attempts, buf_text(&s->seen),
+		    p->account->name });
 	if (res == NULL)
 		return kept_redirect(p, "/tasks/", "The database did not "
 		    "confirm that; the log of the console says why. Submitting "

@@ -115,6 +115,8 @@ void	 html_link(struct page *, const char *prefix, const char *value);
 
 /* A list item about a task. */
 void	 html_task_note(struct page *, const char *id, const char *note);
+/* A link to each of these tasks, whose ids are separated by spaces. */
+void	 html_task_links(struct page *, const char *ids);
 /* How many tasks are "decided" or the like now, were before, or are not. */
 void	 html_outcome(struct page *, const char *verb, int done, int repeated,
 	    int refused);
@@ -135,10 +137,12 @@ void	 kept_free(struct console *);
 
 /* selection.c */
 
-/* An attempt that a page has shown.  Forms write it as "TASK.ATTEMPT". */
+/* An attempt that a page has shown.  Forms have its payonce.form_word(). */
 struct shown {
 	char		 id[24];
 	char		 attempt[12];
+	char		 seen[24];	/* the event of its last change */
+	char		 word[64];
 	const char	*request_id;	/* that was entered; or NULL */
 };
 
@@ -146,7 +150,7 @@ struct selection {
 	struct shown	*tasks;
 	size_t		 count;
 	size_t		 entered;	/* left out for their entered ids */
-	struct buf	 ids, attempts;	/* as PostgreSQL reads arrays */
+	struct buf	 ids, attempts, seen;	/* as PostgreSQL reads arrays */
 };
 
 /*
@@ -161,6 +165,9 @@ void	 selection_done(struct selection *);
  */
 char	*selection_check(struct page *, const struct selection *,
 	    const char *action);
+/* Whether no entered id would belong to two tasks; it may list those. */
+bool	 selection_has_own_ids(struct page *, const struct selection *,
+	    bool is_listing);
 /* Lists these tasks in a confirmation, and adds their field to its form. */
 void	 selection_list(struct page *, const char *ids, bool is_retry);
 /* Ends a table after its first rows, and folds the others into a second one. */
@@ -252,6 +259,8 @@ int	 job_page(struct page *);
 int	 bulk_confirm(struct page *);		/* bulk.c */
 int	 bulk_act(struct page *);
 void	 live_errors(struct page *, struct jtext list);	/* see errors.h */
+/* Begins the form that resumes a kind from the hold that word names. */
+void	 live_resume_form(struct page *, const char *kind, const char *word);
 /* Who holds the kind of a row, and why. */
 void	 live_hold(struct page *, const PGresult *, int row);
 int	 live_page(struct page *);		/* live.c */

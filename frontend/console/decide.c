@@ -93,10 +93,10 @@ group_row(struct page *p, const PGresult *res, int row, bool has_field)
 	    words_is_sent_later(db_text(res, row, "reason")) ? "after " : "",
 	    db_text(res, row, "sent"));
 	if (has_field)
-		html_put(p, "<input name=\"found-%s.%s\" aria-label=\"The id "
+		html_put(p, "<input name=\"found-%s\" aria-label=\"The id "
 		    "of task %s at the provider\" autocomplete=\"off\" "
-		    "placeholder=\"its id, if it is there\">", id,
-		    db_text(res, row, "attempt"), id);
+		    "placeholder=\"its id, if it is there\">",
+		    db_text(res, row, "form_word"), id);
 	else
 		html_put(p, "%s", db_text(res, row, "request_id"));
 	html_put(p, "</td>");

@@ -29,7 +29,8 @@ static const struct action {
 	{ "succeeded", "Take the saved results", "This costs nothing. Files "
 	    "that could not be fetched stay missing." },
 	{ "failed", "Give them up", "This costs nothing more. What the "
-	    "provider may have billed stays in the books as estimated." },
+	    "provider may have billed stays in the books as estimated. It is "
+	    "final: an id that turns up later can no longer be adopted." },
 	{ "correct", "Correct the amount", "Budgets and estimates follow the "
 	    "new amount. The correction is recorded under your name." },
 	{ "unadopt", "Take the id back", "This costs nothing. The order is "
@@ -128,8 +129,8 @@ put_entered_ids(struct page *p, const struct selection *s)
 		    t->id, t->request_id);
 		unadopt_describe(p, t->id);
 		html_put(p, "</p>");
-		html_put(p, "<input type=\"hidden\" name=\"found-%s.%s\" "
-		    "value=\"%s\">", t->id, t->attempt, t->request_id);
+		html_put(p, "<input type=\"hidden\" name=\"found-%s\" "
+		    "value=\"%s\">", t->word, t->request_id);
 	}
 }
 
@@ -221,7 +222,7 @@ decision_confirm(struct page *p)
 		    text_if(s.entered > 0, " other"));
 	else if (!is_undoing(a))
 		ids = selection_check(p, &s, html_field(p, "action"));
-	if (ids != NULL)
+	if (ids != NULL && (!is_found || selection_has_own_ids(p, &s, true)))
 		put_form(p, a, &s, ids, is_found);
 	else if (is_valid && s.count > 0 && is_undoing(a))
 		put_correction(p, a, &s);
@@ -231,46 +232,31 @@ decision_confirm(struct page *p)
 	return is_valid ? 200 : 400;
 }
 
+constexpr size_t LINKED_IDS_MAX = 8 << 20;
+
 enum outcome { DECIDED, REPEATED, REFUSED, OUTCOME_MAX };
-
-/* Says who has decided about this attempt, if anybody has. */
-static bool
-put_earlier_decision(struct page *p, const struct shown *t)
-{
-	char id[32], attempt[16];
-
-	(void)snprintf(id, sizeof(id), "{%s}", t->id);
-	(void)snprintf(attempt, sizeof(attempt), "{%s}", t->attempt);
-
-	SCOPED_ROWS PGresult *res = html_query(p, sql_selection_check, 3,
-	    (const char *[]){ id, attempt, "decide" });
-	if (PQntuples(res) <= 1 || !db_bool(res, 1, "is_repeat"))
-		return false;
-	html_task_note(p, t->id, db_text(res, 1, "why"));
-	return true;
-}
 
 static enum outcome
 decide(struct page *p, const struct action *a, const struct shown *t)
 {
 	const char *force = bool_param(html_field(p, "force") != NULL);
-	const char *params[] = { t->id, a->name, p->account->name,
-	    html_field(p, "note"), t->request_id, force, html_field(p, "cost"),
-	    t->attempt };
-	SCOPED_ROWS PGresult *res = db_try(&p->console->actor, "SELECT "
-	    "payonce.resolve($1::bigint, $2::text, $3::text, $4::text, "
-	    "request_id => $5::text, force => $6::boolean, "
-	    "cost => $7::numeric, attempt => $8::int)", 8, params);
+	const char *params[] = { t->id, t->attempt, t->seen, a->name,
+	    p->account->name, html_field(p, "note"), t->request_id, force,
+	    html_field(p, "cost") };
+	SCOPED_ROWS PGresult *res = db_try(&p->console->actor, "SELECT * FROM "
+	    "payonce.resolve_shown($1, $2, $3, $4, $5, $6, $7, $8, $9)",
+	    countof(params), params);
 
-	if (PQresultStatus(res) == PGRES_TUPLES_OK)
+	if (PQresultStatus(res) != PGRES_TUPLES_OK) {
+		html_task_note(p, t->id, text_or(db_refusal(res), "the "
+		    "connection to the database was lost; look at the task "
+		    "before you decide again"));
+		return REFUSED;
+	}
+	if (db_text(res, 0, "refusal") == NULL)
 		return DECIDED;
-
-	const char *why = db_refusal(res);
-	if (why != NULL && !is_undoing(a) && put_earlier_decision(p, t))
-		return REPEATED;
-	html_task_note(p, t->id, text_or(why, "the connection to the database "
-	    "was lost; look at the task before you decide again"));
-	return REFUSED;
+	html_task_note(p, t->id, db_text(res, 0, "refusal"));
+	return db_bool(res, 0, "is_repeat") ? REPEATED : REFUSED;
 }
 
 static void
@@ -294,17 +280,26 @@ static void
 decide_all(struct page *p, const struct action *a, const struct selection *s,
     bool is_found)
 {
-	int	 n[OUTCOME_MAX] = { 0 };
+	SCOPED_BUF struct buf decided = { .max = LINKED_IDS_MAX };
+	int n[OUTCOME_MAX] = {};
 
 	html_put(p, "<ul>");
-	for (size_t i = 0; i < s->count; i++)
-		n[decide(p, a, &s->tasks[i])]++;
+	for (size_t i = 0; i < s->count; i++) {
+		const enum outcome outcome = decide(p, a, &s->tasks[i]);
+
+		n[outcome]++;
+		if (outcome == DECIDED)
+			buf_printf(&decided, "%s ", s->tasks[i].id);
+	}
 	html_put(p, "</ul>");
-	if (is_correction(a))
+	if (is_correction(a) && n[DECIDED] > 0)
 		html_put(p, "<p class=\"big\">%d amount%s corrected</p>",
 		    n[DECIDED], plural_s(n[DECIDED]));
 	else
 		html_outcome(p, "decided", n[DECIDED], n[REPEATED], n[REFUSED]);
+	html_put(p, "<p>");
+	html_task_links(p, buf_text(&decided));
+	html_put(p, "</p>");
 	if (n[DECIDED] > 0 && html_field(p, "cost") != NULL)
 		put_booked(p, s);
 	if (n[DECIDED] > 0 && is_taking_back(a))
@@ -393,6 +388,9 @@ decision_act(struct page *p)
 	    !amount_is_agreed(p, buf_text(&s.ids)))
 		problem = "Nothing was decided: check the amount, and correct "
 		    "or confirm it.";
+	if (is_read && is_found && problem == NULL &&
+	    !selection_has_own_ids(p, &s, false))
+		problem = "Nothing was decided.";
 	if (!is_read || s.count == 0 || a == NULL || problem != NULL)
 		return kept_redirect(p, "/confirm/", problem);
 	p->is_result = true;

@@ -8,7 +8,8 @@
 #include "frontend/console/console.h"
 
 static const char	entered_sql[] =
-    "SELECT id, attempt, kind, provider, remote_request_id, decided_by, "
+    "SELECT id, payonce.form_word(id, attempt), kind, provider, "
+    "remote_request_id, decided_by, "
     "coalesce(last_error, CASE WHEN parked_at IS NOT NULL THEN "
     "coalesce(detail, reason) END) AS reply, replied "
     "FROM payonce.generation_task t, payonce.reply_time(t) "
@@ -32,10 +33,9 @@ put_task(struct page *p, const PGresult *res, int row)
 		    "free slot.");
 	html_put(p, "</td><td>");
 	if (!p->account->is_reader)
-		html_put(p, "<input name=\"found-%s.%s\" aria-label=\"The "
+		html_put(p, "<input name=\"found-%s\" aria-label=\"The "
 		    "correct id of task %s\" autocomplete=\"off\" placeholder="
-		    "\"the correct id\">", id,
-		    db_text(res, row, "attempt"), id);
+		    "\"the correct id\">", db_text(res, row, "form_word"), id);
 	html_put(p, "</td></tr>");
 }
 

@@ -137,11 +137,10 @@ finding_card(struct page *p, const PGresult *res, int row)
 	html_put(p, "<section class=\"finding %s\" data-key=\"%s %s\">",
 	    db_bool(res, row, "is_alarm") ? "alarm" : "card",
 	    db_text(res, row, "finding"), subject);
-	if (is_finding(res, row, "held") && !p->account->is_reader) {
-		html_form(p, "/kind");
-		html_put(p, "<input type=\"hidden\" name=\"kind\" value="
-		    "\"%s\"><button name=\"action\" value=\"release\">Resume"
-		    "</button></form>", subject);
+	if (db_text(res, row, "hold_word") != NULL && !p->account->is_reader) {
+		live_resume_form(p, subject, db_text(res, row, "hold_word"));
+		html_put(p, "<button name=\"action\" value=\"release\">Resume"
+		    "</button></form>");
 	}
 	html_put(p, "<h2>%s</h2>", db_text(res, row, "title"));
 	if (db_text(res, row, "cause") != NULL)
@@ -173,19 +172,6 @@ decision_words(const char *action)
 	return "corrected the amount of";
 }
 
-/* The ids are separated by spaces. */
-static void
-other_tasks(struct page *p, int count, const char *ids)
-{
-	SCOPED_TEXT char *copy = mem_strdup(ids);
-	char *rest = copy;
-
-	html_put(p, " <details><summary>and %d more</summary>", count);
-	for (const char *id; (id = strsep(&rest, " ")) != NULL;)
-		html_put(p, "<a href=\"/task/%s\">#%s</a> ", id, id);
-	html_put(p, "</details>");
-}
-
 static void
 decision_row(struct page *p, const PGresult *res, int row)
 {
@@ -196,8 +182,11 @@ decision_row(struct page *p, const PGresult *res, int row)
 	    "<td>%s <a href=\"/task/%s\">#%s</a>", db_text(res, row, "time"),
 	    db_text(res, row, "actor"),
 	    decision_words(db_text(res, row, "action")), task, task);
-	if (more > 0)
-		other_tasks(p, more, db_text(res, row, "others"));
+	if (more > 0) {
+		html_put(p, " <details><summary>and %d more</summary>", more);
+		html_task_links(p, db_text(res, row, "others"));
+		html_put(p, "</details>");
+	}
 	html_put(p, "</td><td class=\"what dim\">%s</td>",
 	    db_text(res, row, "note"));
 	html_money_cell(p, res, row, "cost", NULL);

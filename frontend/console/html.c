@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/mem.h"
+#include "common/scope.h"
 #include "frontend/console/console.h"
 
 static const struct {
@@ -176,16 +178,27 @@ html_task_note(struct page *p, const char *id, const char *note)
 }
 
 void
+html_task_links(struct page *p, const char *ids)
+{
+	SCOPED_TEXT char *copy = mem_strdup(ids);
+	char *rest = copy;
+
+	for (const char *id; (id = strsep(&rest, " ")) != NULL;)
+		if (id[0] != '\0')
+			html_put(p, "<a href=\"/task/%s\">#%s</a> ", id, id);
+}
+
+void
 html_outcome(struct page *p, const char *verb, int done, int repeated,
     int refused)
 {
-	const bool	 has_done = done > 0 || repeated == 0;
-
 	html_put(p, "<p class=\"big\">");
-	if (has_done)
+	if (done == 0 && repeated == 0)
+		html_put(p, "Nothing was done");
+	else if (done > 0)
 		html_put(p, "%d task%s %s", done, done == 1 ? "" : "s", verb);
 	if (repeated > 0)
-		html_put(p, "%s%d task%s already %s", has_done ? "; " : "",
+		html_put(p, "%s%d task%s already %s", done > 0 ? "; " : "",
 		    repeated, repeated == 1 ? " was" : "s were", verb);
 	if (refused > 0)
 		html_put(p, "; %d refused, and left as they were", refused);

@@ -299,8 +299,7 @@ tile(struct page *p, const PGresult *res, int i)
 	const bool has_file = task_media(p, id, "0", db_text(res, i, "path"),
 	    db_text(res, i, "type"));
 	html_put(p, "<figcaption><p>");
-	if (db_bool(res, i, "is_selectable"))
-		bulk_checkbox(p, res, i);
+	bulk_checkbox(p, res, i);
 	html_put(p, "<a href=\"/task/%s\"><b>%s%s</b></a></p><p><span class=\""
 	    "status %s\">%s</span> %s</p>", id, text_if(name == NULL, "#"),
 	    text_or(name, id), status, status, cost);

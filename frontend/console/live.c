@@ -7,6 +7,8 @@
 
 #include "frontend/console/console.h"
 #include "common/mem.h"
+#include "common/scope.h"
+#include "common/text.h"
 #include "frontend/lib/report/errors.h"
 #include "frontend/lib/report/pending.h"
 #include "sql/queries.h"
@@ -25,14 +27,23 @@ static const char	hosts_sql[] =
     "payonce.host h "
     "WHERE seen_at > now() - interval '1 day' AND pid <> 0 ORDER BY owner";
 
-static void
-kind_button(struct page *p, const char *kind, bool is_held)
+void
+live_resume_form(struct page *p, const char *kind, const char *word)
 {
-	if (is_held) {
-		html_form(p, "/kind");
-		html_put(p, "<input type=\"hidden\" name=\"kind\" value=\"%s\""
-		    "><button name=\"action\" "
-		    "value=\"release\">Resume</button></form>", kind);
+	html_form(p, "/kind");
+	html_put(p, "<input type=\"hidden\" name=\"kind\" value=\"%s\"><input "
+	    "type=\"hidden\" name=\"hold\" value=\"%s\">", kind, word);
+}
+
+static void
+kind_button(struct page *p, const PGresult *res, int row)
+{
+	const char *kind = db_text(res, row, "kind");
+
+	if (db_text(res, row, "hold_word") != NULL) {
+		live_resume_form(p, kind, db_text(res, row, "hold_word"));
+		html_put(p, "<button name=\"action\" value=\"release\">Resume"
+		    "</button></form>");
 		return;
 	}
 	html_put(p, "<details class=\"menu\"><summary>Hold</summary>");
@@ -198,8 +209,7 @@ kinds(struct page *p)
 		    db_text(res, i, "slots"));
 		age_cell(p, db_i64(res, i, "oldest_pending_s", -1));
 		html_put(p, "<td>");
-		kind_button(p, db_text(res, i, "kind"), db_text(res, i,
-		    "hold_reason") != NULL);
+		kind_button(p, res, i);
 		html_put(p, "</td></tr>");
 		hold_row(p, res, i);
 	}
@@ -334,37 +344,43 @@ live_page(struct page *p)
 int
 live_act(struct page *p)
 {
-	const char	*action = html_field(p, "action");
-	const char	*kind = html_field(p, "kind");
-	const char	*params[] = { kind, p->account->name,
-			    html_field(p, "note") };
-	bool		 is_hold = action != NULL && strcmp(action, "hold") ==
-			    0;
-	PGresult	*res;
-	int		 status = 303;
+	const char *action = html_field(p, "action");
+	const char *kind = html_field(p, "kind");
+	const bool is_hold = text_is_same(action, "hold");
+	const char *note = is_hold ? html_field(p, "note") : NULL;
 
 	if (kind == NULL || action == NULL)
 		return 400;
-	if (is_hold && (params[2] == NULL ||
-	    params[2][strspn(params[2], " \t\r\n")] == '\0')) {
+	if (is_hold &&
+	    (note == NULL || note[strspn(note, " \t\r\n")] == '\0')) {
 		html_begin(p, "/live", "Nothing was held");
 		html_put(p, "<p>Go back, and give a reason.</p>");
 		html_end(p);
 		return 400;
 	}
-	res = db_try(&p->console->actor, is_hold ? "SELECT payonce.hold("
-	    "$1::text, $2::text, $3::text)" : "SELECT payonce.release_kind("
-	    "$1::text, $2::text)", is_hold ? 3 : 2, params);
-	if (PQresultStatus(res) == PGRES_TUPLES_OK) {
-		(void)evhttp_add_header(p->headers, "Location", "/live");
-	} else {
-		status = 503;
+
+	SCOPED_ROWS PGresult *res = db_try(&p->console->actor, "SELECT payonce."
+	    "switch_shown_hold($1, $2, $3, $4) AS refusal", 4, (const char *[]){
+	    kind, html_field(p, "hold"), p->account->name, note });
+
+	if (PQresultStatus(res) != PGRES_TUPLES_OK) {
 		db_explain(&p->console->actor, res);
 		html_begin(p, "/live", "The database refused that");
 		html_put(p, "<p>%s</p>", PQresultErrorField(res,
 		    PG_DIAG_MESSAGE_PRIMARY));
 		html_end(p);
+		return 503;
 	}
-	PQclear(res);
-	return status;
+	if (db_text(res, 0, "refusal") == NULL) {
+		(void)evhttp_add_header(p->headers, "Location", "/live");
+		return 303;
+	}
+	p->is_result = true;
+	html_begin(p, "/live", "Nothing was done");
+	html_put(p, "<p>The kind %s has changed since it was shown: %s</p><p>"
+	    "<a href=\"/live\">See it as it is now</a></p>",
+	    folder_label(&p->console->reader, kind),
+	    db_text(res, 0, "refusal"));
+	html_end(p);
+	return 200;
 }

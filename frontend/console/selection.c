@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/choice.h"
+#include "common/jout.h"
 #include "common/mem.h"
 #include "common/num.h"
 #include "common/scope.h"
@@ -19,13 +20,21 @@ enum { IDS_MAX = 8 << 20 };
 static bool
 parse_shown(const char *word, size_t len, struct shown *ret)
 {
-	char text[48];
-	int64_t id, attempt;
+	char text[sizeof(ret->word)];
+	int64_t id, attempt, seen = 0;
 
 	if (len >= sizeof(text))
 		return false;
 	memcpy(text, word, len);
 	text[len] = '\0';
+	memcpy(ret->word, text, len + 1);
+
+	char *dash = strchr(text, '-');
+	if (dash != NULL) {
+		*dash = '\0';
+		if (num_parse_i64(dash + 1, 1, INT64_MAX, &seen) != 0)
+			return false;
+	}
 
 	char *dot = strchr(text, '.');
 	if (dot == NULL)
@@ -37,6 +46,7 @@ parse_shown(const char *word, size_t len, struct shown *ret)
 		return false;
 	(void)snprintf(ret->id, sizeof(ret->id), "%" PRId64, id);
 	(void)snprintf(ret->attempt, sizeof(ret->attempt), "%d", (int)attempt);
+	(void)snprintf(ret->seen, sizeof(ret->seen), "%" PRId64, seen);
 	return true;
 }
 
@@ -71,10 +81,9 @@ count_most(const struct page *p, bool is_found)
 static bool
 has_entered_id(const struct page *p, const struct shown *task)
 {
-	char	 name[64];
+	char name[sizeof(FOUND) + sizeof(task->word)];
 
-	(void)snprintf(name, sizeof(name), FOUND "%s.%s", task->id,
-	    task->attempt);
+	(void)snprintf(name, sizeof(name), FOUND "%s", task->word);
 	return html_field(p, name) != NULL;
 }
 
@@ -107,15 +116,19 @@ write_arrays(struct selection *s)
 {
 	buf_putc(&s->ids, '{');
 	buf_putc(&s->attempts, '{');
+	buf_putc(&s->seen, '{');
 	for (size_t i = 0; i < s->count; i++) {
 		const char *comma = text_if(i > 0, ",");
 
 		buf_printf(&s->ids, "%s%s", comma, s->tasks[i].id);
 		buf_printf(&s->attempts, "%s%s", comma, s->tasks[i].attempt);
+		buf_printf(&s->seen, "%s%s", comma, s->tasks[i].seen);
 	}
 	buf_putc(&s->ids, '}');
 	buf_putc(&s->attempts, '}');
-	return buf_status(&s->ids) == 0 && buf_status(&s->attempts) == 0;
+	buf_putc(&s->seen, '}');
+	return buf_status(&s->ids) == 0 && buf_status(&s->attempts) == 0 &&
+	    buf_status(&s->seen) == 0;
 }
 
 bool
@@ -127,7 +140,8 @@ selection_read(struct page *p, bool is_found, struct selection *ret)
 	*ret = (struct selection){
 		.tasks = mem_alloc((most + 1) * sizeof(*ret->tasks)),
 		.ids.max = IDS_MAX,
-		.attempts.max = IDS_MAX
+		.attempts.max = IDS_MAX,
+		.seen.max = IDS_MAX
 	};
 	TAILQ_FOREACH(field, &p->form, next)
 		if (!read_field(p, field, is_found, ret))
@@ -143,14 +157,15 @@ selection_done(struct selection *s)
 	mem_free(s->tasks);
 	buf_done(&s->ids);
 	buf_done(&s->attempts);
+	buf_done(&s->seen);
 }
 
 char *
 selection_check(struct page *p, const struct selection *s, const char *action)
 {
-	SCOPED_ROWS PGresult *res = html_query(p, sql_selection_check, 3,
+	SCOPED_ROWS PGresult *res = html_query(p, sql_selection_check, 4,
 	    (const char *[]){ buf_text(&s->ids), buf_text(&s->attempts),
-	    action });
+	    buf_text(&s->seen), action });
 
 	if (PQntuples(res) > 1) {
 		html_put(p, "<p>These have changed since they were shown, and "
@@ -165,6 +180,32 @@ selection_check(struct page *p, const struct selection *s, const char *action)
 	return mem_strdup(db_text(res, 0, "ids"));
 }
 
+bool
+selection_has_own_ids(struct page *p, const struct selection *s,
+    bool is_listing)
+{
+	SCOPED_BUF struct buf json = { .max = IDS_MAX };
+
+	jout_object(&json, NULL);
+	for (size_t i = 0; i < s->count; i++)
+		jout_string(&json, s->tasks[i].id, s->tasks[i].request_id);
+	jout_end_object(&json);
+	p->is_short |= buf_status(&json) != 0;
+
+	SCOPED_ROWS PGresult *res = html_query(p, "SELECT * FROM payonce."
+	    "entered_id_faults($1)", 1, (const char *[]){ buf_text(&json) });
+
+	if (is_listing && PQntuples(res) > 0) {
+		html_put(p, "<p class=\"alarm\">A request belongs to one task. "
+		    "Go back, and correct these ids:</p><ul>");
+		for (int i = 0; i < PQntuples(res); i++)
+			html_task_note(p, db_text(res, i, "task_id"),
+			    db_text(res, i, "fault"));
+		html_put(p, "</ul>");
+	}
+	return res != NULL && PQntuples(res) == 0;
+}
+
 void
 selection_checkbox(struct page *p, const PGresult *res, int row, bool is_ticked)
 {
@@ -173,9 +214,9 @@ selection_checkbox(struct page *p, const PGresult *res, int row, bool is_ticked)
 	if (p->account->is_reader)
 		return;
 	/* A browser would restore the ticks by position; see selection.js. */
-	html_put(p, "<input type=\"checkbox\" name=\"id\" value=\"%s.%s\"%s "
-	    "autocomplete=\"off\" aria-label=\"Select task %s\"> ", id,
-	    db_text(res, row, "attempt"), text_if(is_ticked, " checked"), id);
+	html_put(p, "<input type=\"checkbox\" name=\"id\" value=\"%s\"%s "
+	    "autocomplete=\"off\" aria-label=\"Select task %s\"> ",
+	    db_text(res, row, "form_word"), text_if(is_ticked, " checked"), id);
 }
 
 void

@@ -133,8 +133,8 @@ actions(struct page *p, const PGresult *res)
 	const bool	 can_retry = db_bool(res, 0, "can_retry");
 
 	html_form(p, "/tasks");
-	html_put(p, "<input type=\"hidden\" name=\"id\" value=\"%s.%s\">", id,
-	    db_text(res, 0, "attempt"));
+	html_put(p, "<input type=\"hidden\" name=\"id\" value=\"%s\">",
+	    db_text(res, 0, "form_word"));
 	bulk_buttons(p, can_retry ? "Retry" : NULL, words_is_ended(status) ?
 	    NULL : "Cancel");
 	html_put(p, "</form>");

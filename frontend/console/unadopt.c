@@ -1,12 +1,15 @@
 /*
  * unadopt.c - the parts of the pages that take back an entered request id.
  */
+#include "common/choice.h"
+#include "common/scope.h"
 #include "frontend/console/console.h"
 #include "sql/queries.h"
 
 static const char	entered_sql[] =
-    "SELECT id, attempt, remote_request_id FROM payonce.generation_task t "
-    "WHERE id = $1::bigint AND payonce.unadopt_refusal(t) IS NULL";
+    "SELECT payonce.form_word(id, attempt), remote_request_id FROM "
+    "payonce.generation_task t WHERE id = $1::bigint AND "
+    "payonce.unadopt_refusal(t) IS NULL";
 
 static const char	owner_sql[] =
     "SELECT customer, " SHORT_PROMPT_OF("t.input") " AS prompt, reason, "
@@ -35,29 +38,85 @@ unadopt_button(struct page *p, const char *task)
 	if (PQntuples(res) == 0 || p->account->is_reader)
 		return;
 	html_form(p, "/confirm");
-	html_put(p, "<input type=\"hidden\" name=\"id\" value=\"%s.%s\">", task,
-	    db_text(res, 0, "attempt"));
+	html_put(p, "<input type=\"hidden\" name=\"id\" value=\"%s\">",
+	    db_text(res, 0, "form_word"));
 	html_put(p, "<p class=\"buttons\">A person chose its request id. "
 	    "<button name=\"action\" value=\"unadopt\">Take the id back"
 	    "</button></p></form>");
 }
 
+/* The ids are separated by spaces. */
+static void
+list_withheld(struct page *p, const char *ids)
+{
+	SCOPED_ROWS PGresult *res = html_query(p, sql_withheld_tasks, 1, &ids);
+
+	html_put(p, "<ul>");
+	for (int i = 0; i < PQntuples(res); i++) {
+		const char *id = db_text(res, i, "id");
+		const char *cost = db_text(res, i, "cost");
+
+		html_put(p, "<li><a href=\"/task/%s\">#%s</a> <b>%s</b> %s%s",
+		    id, id, db_text(res, i, "step"),
+		    folder_label(&p->console->reader, db_text(res, i, "kind")),
+		    text_if(cost != NULL, ", "));
+		html_money(p, cost, db_text(res, i, "currency"));
+		html_put(p, "</li>");
+	}
+	html_put(p, "</ul>");
+}
+
+/* Only the take-back itself knows what it reaches, so it is rolled back. */
+static void
+preview(struct page *p, const char *task)
+{
+	struct cli *actor = &p->console->actor;
+
+	PQclear(PQexec(actor->db, "BEGIN"));
+	if (PQtransactionStatus(actor->db) != PQTRANS_INTRANS) {
+		p->is_unanswered = true;
+		return;
+	}
+	PQclear(db_query(actor, "SELECT payonce.resolve($1::bigint, "
+	    "'unadopt', 'preview', 'preview')", 1, &task));
+
+	SCOPED_ROWS PGresult *res = db_query(actor, sql_taken_back, 1, &task);
+
+	PQclear(PQexec(actor->db, "ROLLBACK"));
+	p->is_unanswered |= res == NULL;
+	if (db_text(res, 0, "ids") == NULL)
+		return;
+	html_put(p, "<p class=\"alarm\">These tasks use its result. Theirs "
+	    "will be withheld, and a retry pays for them again:</p>");
+	list_withheld(p, db_text(res, 0, "ids"));
+}
+
 bool
 unadopt_present(struct page *p, const struct shown *t)
 {
-	const char *task = t->id;
-	SCOPED_ROWS PGresult *res = html_query(p, entered_sql, 1, &task);
+	const char *params[] = { t->id, t->attempt, t->seen };
+	/* This comes first, so that the check covers the id that is shown. */
+	SCOPED_ROWS PGresult *res = html_query(p, entered_sql, 1, params);
+	SCOPED_ROWS PGresult *since = html_query(p, "SELECT change FROM "
+	    "payonce.change_since($1, $2, $3)", 3, params);
 
-	if (PQntuples(res) == 0) {
-		html_put(p, "<p>Task #%s has no entered id that can be taken "
-		    "back.</p>", task);
+	if (db_text(since, 0, "change") != NULL) {
+		html_put(p, "<p><a href=\"/task/%s\">Task #%s</a> has changed "
+		    "since it was shown: %s.</p>", t->id, t->id,
+		    db_text(since, 0, "change"));
 		return false;
 	}
-	html_put(p, "<input type=\"hidden\" name=\"id\" value=\"%s.%s\"><p>"
-	    "Task #%s loses the id <code>%s</code>.", task, t->attempt, task,
+	if (PQntuples(res) == 0) {
+		html_put(p, "<p>Task #%s has no entered id that can be taken "
+		    "back.</p>", t->id);
+		return false;
+	}
+	html_put(p, "<input type=\"hidden\" name=\"id\" value=\"%s\"><p>"
+	    "Task #%s loses the id <code>%s</code>.", t->word, t->id,
 	    db_text(res, 0, "remote_request_id"));
-	unadopt_describe(p, task);
+	unadopt_describe(p, t->id);
 	html_put(p, "</p>");
+	preview(p, t->id);
 	return true;
 }
 
@@ -66,12 +125,12 @@ unadopt_outcome(struct page *p, const char *task)
 {
 	SCOPED_ROWS PGresult *res = html_query(p, sql_taken_back, 1, &task);
 	const char *parked = db_text(res, 0, "parked");
-	const char *named = db_text(res, 0, "named");
 
 	html_put(p, "<p>The order is parked as <a href=\"/?task=%s\">task #%s"
 	    "</a>.</p>", parked, parked);
-	if (named != NULL)
-		html_put(p, "<p>These tasks were made from the wrong result, "
-		    "so theirs are withheld too: %s. Retry them to make them "
-		    "again.</p>", named);
+	if (db_text(res, 0, "ids") == NULL)
+		return;
+	html_put(p, "<p>These tasks were made from the wrong result, so theirs "
+	    "are withheld too. Retry them once the order has its own:</p>");
+	list_withheld(p, db_text(res, 0, "ids"));
 }

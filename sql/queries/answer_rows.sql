@@ -1,6 +1,7 @@
 -- A page of a text batch, with a cell for each field.
 SELECT t.id, t.attempt, p.name, t.status, t.reason, t.cost_actual, t.cost_estimated,
-       t.currency, a.fault,
+       t.currency, a.fault, payonce.form_word(t.id, t.attempt),
+       t.finished_at IS NULL OR payonce.can_retry(t.id) AS is_selectable,
        left(coalesce(a.detail, t.detail, t.reason), 300) AS why,
        -- The beginning of a long prompt is the same in every row.
        (SELECT CASE WHEN length(s) > 300 THEN left(s, 60) || ' … ' || right(s, 240)

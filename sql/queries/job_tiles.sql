@@ -11,7 +11,8 @@ SELECT t.id, t.attempt, j.name, t.status, t.reason, t.cost_actual, t.cost_estima
 	   CASE WHEN f.submit_started_at IS NOT NULL THEN 'fell back to ' || f.step
 		ELSE 'has the fallback ' || f.step END,
 	   'fallback for ' || t.fallback_for) AS role,
-       t.finished_at IS NULL OR payonce.can_retry(t.id) AS is_selectable
+       t.finished_at IS NULL OR payonce.can_retry(t.id) AS is_selectable,
+       payonce.form_word(t.id, t.attempt)
   FROM payonce.job_page($1, $2, $3) j
   JOIN payonce.generation_task t ON t.id = j.task_id
   LEFT JOIN LATERAL (

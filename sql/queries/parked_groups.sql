@@ -23,6 +23,7 @@ FROM (
     FROM (
         SELECT t.id, t.attempt, t.kind, t.provider, t.model, t.reason, t.detail,
             m.marked_at, payonce.allows_lookup(t), t.send_until,
+            payonce.form_word(t.id, t.attempt),
             r.replied,
             to_char(m.marked_at AT TIME ZONE 'UTC', 'HH24:MI:SS')
             AS sent, t.remote_request_id AS request_id, t.poll_url, t.last_error,

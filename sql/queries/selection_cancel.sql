@@ -1,10 +1,14 @@
--- Cancels the attempts $2 of the tasks $1 for the person $3, with a note where more must be said.
+-- Cancels the attempts $2 of the tasks $1, as shown after the events $3, for the person $4.  A task
+-- has a note where more must be said.
 SELECT c.task_id, c.answer IN ('canceled', 'requested', 'parked') AS is_new,
        c.answer = 'repeated' AS is_repeat,
        CASE c.answer
        WHEN 'ended' THEN 'it has already ended'
        WHEN 'too_late' THEN 'it is too late to cancel'
-       WHEN 'changed' THEN 'it is no longer at the attempt that was shown'
+       WHEN 'changed' THEN coalesce((
+	   SELECT min((payonce.change_since(s.id, s.attempt, s.seen)).change)
+	     FROM unnest($1::bigint[], $2::int[], $3::bigint[]) s(id, attempt, seen)
+	    WHERE s.id = c.task_id), 'it is no longer at the attempt that was shown')
        WHEN 'parked' THEN 'it stays parked, since it may have been billed, but it is not '
 	   'bought again automatically'
        WHEN 'repeated' THEN coalesce((
@@ -15,5 +19,5 @@ SELECT c.task_id, c.answer IN ('canceled', 'requested', 'parked') AS is_new,
 	      AND e.attempt = (SELECT t.attempt FROM payonce.generation_task t WHERE t.id = c.task_id)
 	    ORDER BY e.id LIMIT 1), 'it is already canceled')
        END AS why
-  FROM payonce.cancel_shown($1::bigint[], $2::int[], $3) c
+  FROM payonce.cancel_shown($1::bigint[], $2::int[], $3::bigint[], $4) c
  ORDER BY c.task_id

@@ -19,7 +19,7 @@ SELECT t.id, t.kind, t.status, t.customer, payonce.unwanted(t),
        coalesce(q.currency, t.currency) AS currency,
        cardinality($1) AS total,
        CASE WHEN row_number() OVER (ORDER BY t.id) = 1 THEN (
-	   SELECT string_agg(a.id || '.' || a.attempt, ' ' ORDER BY a.id)
+	   SELECT string_agg(payonce.form_word(a.id, a.attempt), ' ' ORDER BY a.id)
 	     FROM payonce.generation_task a WHERE a.id = ANY ($1)) END AS attempts
   FROM listed l
   JOIN payonce.generation_task t USING (id)

@@ -23,7 +23,8 @@ SELECT kind, coalesce(waiting, 0) AS waiting,
      FROM payonce.kind_hold o
      WHERE o.kind = kind_status.kind) AS hold_needs_release,
     pending_since, CASE WHEN pending_since IS NOT NULL THEN
-    greatest(0, floor(extract(epoch FROM now() - pending_since)))::bigint END AS oldest_pending_s
+    greatest(0, floor(extract(epoch FROM now() - pending_since)))::bigint END AS oldest_pending_s,
+    NULL AS text_only, payonce.hold_word(kind)
 FROM payonce.kind_status
 FULL JOIN served USING (kind)
 LEFT JOIN leased USING (kind)

@@ -1,7 +1,8 @@
 -- One page of the tasks that match a filter.  The newest $12 of them are searched
--- for the text $11 and the response id $13, if given.  $14 ignores letter case.
--- Both also match the name of a batch's row.  A large input would have to
--- be read whole, so it shows no prompt; a long prompt usually differs
+-- for the text $11 and the response id $13, if given.  $14 is for the console,
+-- which ignores letter case and has forms.  The text and the id also match the name of a
+-- batch's row.  A large input would have to be read whole,
+-- so it shows no prompt; a long prompt usually differs
 -- from others at its end.
 SELECT id, job_id, kind, status::text AS status, reason, detail, provider,
     model, customer, attempt, requeues, progress, files_host,
@@ -22,7 +23,10 @@ SELECT id, job_id, kind, status::text AS status, reason, detail, provider,
         FROM payonce.prompt_of(input) o(s))
     END AS prompt,
     to_char(created_at, 'YYYY-MM-DD HH24:MI:SS') AS created_text, again.*,
-    CASE reason WHEN 'resolved' THEN decided_by END AS decided_by
+    CASE reason WHEN 'resolved' THEN decided_by END AS decided_by,
+    CASE WHEN $14 AND status <> 'SUCCEEDED' THEN payonce.form_word(id, attempt) END AS form_word,
+    $14 AND (finished_at IS NULL OR status <> 'SUCCEEDED' AND payonce.can_retry(id))
+    AS is_selectable
 FROM (
     SELECT * FROM (
         SELECT * FROM payonce.find_tasks(

@@ -4,7 +4,7 @@ SELECT t.id, t.kind, t.provider, t.model, t.status::text AS status, t.reason,
     r.replied, payonce.has_unconfirmed_id(t) AS is_id_unconfirmed,
     t.detail, t.attempt, t.job_id, t.customer, t.dedupe_key, t.trace_id,
     t.remote_request_id, t.cost_actual, t.cost_estimated, t.currency,
-    payonce.can_retry(t.id),
+    payonce.can_retry(t.id), payonce.form_word(t.id, t.attempt),
     again.*, t.retried_as, (SELECT name FROM payonce.job_task WHERE task_id = t.id),
     (SELECT CASE WHEN length(s) > 2000 THEN left(s, 1000) || ' … ' || right(s, 997) ELSE s END
      FROM payonce.prompt_of(t.input) o(s)) AS prompt,

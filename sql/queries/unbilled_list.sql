@@ -2,7 +2,8 @@
 -- amount comes first.  $1 to $5 are the kind, the provider, the reason of the parking, the earliest
 -- time of sending, and the job.  $6 and $7 are the first and the last day.
 SELECT c.task_id AS id, c.attempt, c.kind, c.provider, c.model, c.customer, c.reason, c.cost,
-       c.currency, to_char(c.at, 'YYYY-MM-DD HH24:MI:SS TZ') AS sent, c.day
+       c.currency, to_char(c.at, 'YYYY-MM-DD HH24:MI:SS TZ') AS sent, c.day,
+       NULL AS text_only, payonce.form_word(c.task_id, c.attempt)
   FROM (SELECT DISTINCT t.id
 	  FROM payonce.past_attempt p,
 	       -- A decision about a vendor batch is one about its rows.

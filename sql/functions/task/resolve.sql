@@ -108,6 +108,16 @@ BEGIN
 	END IF;
 END $$;
 
+-- The task that has this request id, so that v cannot adopt it; or NULL.
+CREATE OR REPLACE FUNCTION payonce.request_owner(v payonce.generation_task, p_request_id text)
+RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN coalesce((SELECT min(t.id) FROM payonce.generation_task t
+		WHERE t.remote_request_id COLLATE "C" = p_request_id
+		  AND t.provider = v.provider AND t.id <> v.id),
+	    payonce.failed_request_owner(v, p_request_id));
+END $$;
+
 -- Refuses an adoption that has nothing to poll, or that takes another task's request.
 CREATE OR REPLACE FUNCTION payonce.resolve_check_adopt(v payonce.generation_task,
     p_request_id text, p_force boolean) RETURNS void
@@ -129,10 +139,7 @@ BEGIN
 	END IF;
 	IF NOT coalesce(p_force, false)
 	    AND p_request_id IS DISTINCT FROM v.remote_request_id THEN
-		SELECT min(t.id) INTO v_other FROM payonce.generation_task t
-		 WHERE t.remote_request_id COLLATE "C" = p_request_id
-		   AND t.provider = v.provider AND t.id <> v.id;
-		v_other := coalesce(v_other, payonce.failed_request_owner(v, p_request_id));
+		v_other := payonce.request_owner(v, p_request_id);
 		IF v_other IS NOT NULL THEN
 			RAISE EXCEPTION 'payonce: task % has the request id % '
 			    'of % already', v_other, quote_literal(

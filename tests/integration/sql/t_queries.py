@@ -27,7 +27,7 @@ ROLES = {
     r"frontend/": "payonce_operator",
 }
 # The console calls these over its second connection.
-DECISION = re.compile(r"payonce\.(resolve|adopt_found|retry_tasks|retry_shown|cancel_shown|hold|release_kind)\(")
+DECISION = re.compile(r"payonce\.(resolve|adopt_found|retry_tasks|(resolve|retry|cancel)_shown|switch_shown_hold)\(")
 # Parts from which a program builds a statement as it runs, and the script that begins a migration.
 PART = re.compile(r"WITH n AS \(|b AS MATERIALIZED|BEGIN |SELECT %s|\(SELECT|NULL AS text_only|CASE WHEN")
 
