@@ -30,6 +30,8 @@ libcli_a_SOURCES = \
 	frontend/batch/job/prices.c \
 	frontend/batch/job/prices.h \
 	frontend/batch/job/server.c \
+	frontend/batch/job/service_words.c \
+	frontend/batch/job/service_words.h \
 	frontend/batch/match/key.c \
 	frontend/batch/match/legacy_rows.c \
 	frontend/batch/match/match.c \

@@ -568,7 +568,7 @@ cmd_batch(struct cli *cli, int argc, char **argv)
 		OPT("customer", "C", &b.customer,
 		    "whose costs and budget it counts for"),
 		OPT_FLAG("no-wait", &o.is_detached,
-		    "only enqueues, at a service"),
+		    "only enqueues, at a service", OPT_UNSTORED),
 		OPT_GROUP("With --real-money"),
 		OPT("state", "DIR", &o.real.state, "holds the recorded calls",
 		    OPT_PATH),

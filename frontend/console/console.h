@@ -112,6 +112,8 @@ const char	*html_field(const struct page *, const char *name);
 
 /* A link to prefix plus the URL-encoded value; nothing for NULL. */
 void	 html_link(struct page *, const char *prefix, const char *value);
+void	 html_link_text(struct page *, const char *prefix, const char *value,
+	    const char *text);
 
 /* A list item about a task. */
 void	 html_task_note(struct page *, const char *id, const char *note);
@@ -142,7 +144,7 @@ struct shown {
 	char		 id[24];
 	char		 attempt[12];
 	char		 seen[24];	/* the event of its last change */
-	char		 word[64];
+	char		 word[56];
 	const char	*request_id;	/* that was entered; or NULL */
 };
 
@@ -224,6 +226,10 @@ void	 run_calls(struct page *, const char *job, const char *status);
 
 /* trend.c: takes the rows of sql_kind_trend */
 void	 trend_cell(struct page *, const PGresult *);
+
+/* history.c: the decisions that were made */
+void	 history_latest(struct page *);
+int	 history_page(struct page *);
 
 /* latest.c: the latest runs and batches */
 void	 latest_table(struct page *);

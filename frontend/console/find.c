@@ -5,13 +5,18 @@
  * buttons below the table belong to its form, too, and take the fields along.
  */
 #include <string.h>
+#include <strings.h>
 
 #include "frontend/console/console.h"
+#include "common/choice.h"
 #include "common/mem.h"
+#include "common/scope.h"
 #include "common/task/task.h"
 #include "sql/queries.h"
 
 enum { PAGE_ROWS = 50 };
+/* find_similar.sql returns one more. */
+constexpr int CUSTOMERS_SHOWN = 20;
 
 /* A statement ends after two seconds. */
 #define SEARCH_DEPTH	"3000"
@@ -108,25 +113,40 @@ task_row(struct page *p, const PGresult *res, int row)
 }
 
 static void
+suggest(struct page *p, const char *typed, bool has_keys)
+{
+	SCOPED_ROWS PGresult *res = html_query(p, sql_find_similar, 2,
+	    (const char *[]){ typed, bool_param(has_keys) });
+	int customers = 0;
+
+	if (PQntuples(res) == 0)
+		return;
+	for (int i = 0; i < PQntuples(res); i++) {
+		const bool is_customer = db_bool(res, i, "is_customer");
+
+		if (is_customer && ++customers > CUSTOMERS_SHOWN)
+			continue;
+		html_put(p, i == 0 ? "<p>Did you mean: " : ", ");
+		html_link(p, is_customer ? "/find?customer=" : "/find?word=",
+		    db_text(res, i, "name"));
+	}
+	html_put(p, "</p>");
+	if (customers > CUSTOMERS_SHOWN)
+		html_put(p, "<p>More customers have that in their names. Type "
+		    "a longer part.</p>");
+}
+
+static void
 nothing_found(struct page *p, const struct task_filter *f)
 {
-	const char	*typed = f->word != NULL ? f->word : f->customer;
-	PGresult	*res = NULL;
-
 	html_put(p, "<p>No task matches.</p>");
 	if (f->word != NULL || f->kind != NULL || f->customer != NULL)
 		html_put(p, "<p class=\"dim\">An id, a key, a kind and a "
 		    "customer must be given whole, in any letter case.</p>");
-	if (typed != NULL)
-		res = html_query(p, sql_find_similar, 2,
-		    (const char *[]){ typed, f->word != NULL ? "t" : "f" });
-	for (int i = 0; i < PQntuples(res); i++) {
-		html_put(p, i == 0 ? "<p>Did you mean: " : ", ");
-		html_link(p, "/find?word=", db_text(res, i, "name"));
-	}
-	if (PQntuples(res) > 0)
-		html_put(p, "</p>");
-	PQclear(res);
+	if (f->word != NULL)
+		suggest(p, f->word, true);
+	else if (f->customer != NULL)
+		suggest(p, f->customer, false);
 }
 
 static void
@@ -208,6 +228,18 @@ is_customer(struct page *p, const char *word)
 	return is_found;
 }
 
+/* The number in "Job 9", as the pages call a job; NULL for any other word. */
+static const char *
+job_number(const char *word)
+{
+	if (word == NULL || strncasecmp(word, "job ", strlen("job ")) != 0)
+		return NULL;
+	word += strlen("job ");
+
+	const size_t len = strspn(word, "0123456789");
+	return len > 0 && len <= 18 && word[len] == '\0' ? word : NULL;
+}
+
 /* A word that names both a task and a customer finds the task, with a link. */
 static PGresult *
 find_word(struct page *p, const struct task_filter *f, bool *ret_is_both,
@@ -250,6 +282,15 @@ find_page(struct page *p)
 
 	(void)snprintf(limit, sizeof(limit), "%d", PAGE_ROWS);
 	res = find_word(p, &f, &is_both, &fault);
+	if (res != NULL && PQntuples(res) == 0 && f.job == NULL &&
+	    job_number(f.word) != NULL) {
+		struct task_filter of_job = f;
+
+		of_job.job = job_number(f.word);
+		of_job.word = NULL;
+		PQclear(res);
+		res = tasks_find(&p->console->reader, &of_job, &fault);
+	}
 	html_begin(p, "/find", "Find");
 	search(p, f.status);
 	if (is_both) {

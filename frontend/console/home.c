@@ -156,64 +156,13 @@ finding_card(struct page *p, const PGresult *res, int row)
 	html_put(p, "</section>");
 }
 
-static const char *
-decision_words(const char *action)
-{
-	if (strcmp(action, "adopt") == 0)
-		return "asked the provider for";
-	if (strcmp(action, "unadopt") == 0)
-		return "took back the id of";
-	if (strcmp(action, "requeue") == 0)
-		return "resent";
-	if (strcmp(action, "failed") == 0)
-		return "gave up";
-	if (strcmp(action, "succeeded") == 0)
-		return "took the result of";
-	return "corrected the amount of";
-}
-
-static void
-decision_row(struct page *p, const PGresult *res, int row)
-{
-	const char	*task = db_text(res, row, "task");
-	const int	 more = (int)db_i64(res, row, "tasks", 1) - 1;
-
-	html_put(p, "<tr><td class=\"time\">%s</td><th class=\"name\">%s</th>"
-	    "<td>%s <a href=\"/task/%s\">#%s</a>", db_text(res, row, "time"),
-	    db_text(res, row, "actor"),
-	    decision_words(db_text(res, row, "action")), task, task);
-	if (more > 0) {
-		html_put(p, " <details><summary>and %d more</summary>", more);
-		html_task_links(p, db_text(res, row, "others"));
-		html_put(p, "</details>");
-	}
-	html_put(p, "</td><td class=\"what dim\">%s</td>",
-	    db_text(res, row, "note"));
-	html_money_cell(p, res, row, "cost", NULL);
-	html_put(p, "</tr>");
-}
-
-static void
-decisions(struct page *p)
-{
-	SCOPED_ROWS PGresult *res = html_query(p, sql_home_decisions, 0, NULL);
-
-	if (PQntuples(res) == 0)
-		return;
-	html_put(p, "<h2>Latest decisions</h2><div class=\"stack\" "
-	    "data-key=\"decisions\"><table><thead><tr><th>Time (UTC)</th>"
-	    "<th>Who</th><th>Decision</th><th>Why</th>"
-	    "<th class=\"n\">Amount entered</th></tr></thead><tbody>");
-	for (int i = 0; i < PQntuples(res); i++)
-		decision_row(p, res, i);
-	html_put(p, "</tbody></table></div>");
-}
-
 int
 home_page(struct page *p)
 {
 	if (html_field(p, "task") != NULL || html_field(p, "job") != NULL)
 		return decide_page(p);
+	if (html_field(p, "decisions") != NULL)
+		return history_page(p);
 
 	SCOPED_ROWS PGresult *findings = html_query(p, sql_findings, 0, NULL);
 	html_begin(p, "/", "Home");
@@ -238,7 +187,7 @@ home_page(struct page *p)
 		    "</h2><p>No task is parked, no kind is held, and no host "
 		    "or vendor keeps failing.</p></section>");
 
-	decisions(p);
+	history_latest(p);
 	latest_table(p);
 	latest_others(p);
 	html_end(p);

@@ -162,13 +162,20 @@ html_form(struct page *p, const char *action)
 }
 
 void
-html_link(struct page *p, const char *prefix, const char *value)
+html_link_text(struct page *p, const char *prefix, const char *value,
+    const char *text)
 {
 	char	*encoded = value != NULL ? evhttp_encode_uri(value) : NULL;
 
 	if (encoded != NULL)
-		html_put(p, "<a href=\"%s%s\">%s</a>", prefix, encoded, value);
+		html_put(p, "<a href=\"%s%s\">%s</a>", prefix, encoded, text);
 	free(encoded);
+}
+
+void
+html_link(struct page *p, const char *prefix, const char *value)
+{
+	html_link_text(p, prefix, value, value);
 }
 
 void

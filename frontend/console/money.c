@@ -6,6 +6,10 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
+#include "common/mem.h"
+#include "common/scope.h"
+#include "common/text.h"
 #include "frontend/console/console.h"
 #include "frontend/lib/report/comparison.h"
 #include "frontend/lib/report/spend.h"
@@ -115,85 +119,149 @@ totals(struct page *p, const struct spend *s)
 }
 
 static void
+budget_row(struct page *p, const PGresult *res, int row)
+{
+	const char *name = db_text(res, row, "name");
+	const char *customer = db_text(res, row, "customer");
+
+	html_put(p, "<tr><th>");
+	if (db_bool(res, row, "has_customer_in_name")) {
+		html_link_text(p, "/find?customer=", customer, name);
+	} else {
+		html_put(p, "%s%s", name, text_if(customer != NULL, ", "));
+		html_link(p, "/find?customer=", customer);
+	}
+	html_put(p, "</th><td><meter min=\"0\" max=\"1000\" high=\"800\" "
+	    "value=\"%s\"></meter></td>", db_text(res, row, "used"));
+	html_money_cell(p, res, row, "hard", "limit");
+	html_money_cell(p, res, row, "spent", "spent");
+	html_money_cell(p, res, row, "reserved", "reserved");
+	html_money_cell(p, res, row, "at_risk", "at risk");
+	html_money_cell(p, res, row, "left", "left");
+	html_put(p, "<td class=\"time\" data-label=\"resets\">%s</td></tr>",
+	    db_text(res, row, "turns"));
+}
+
+static int
+omitted_budgets(const PGresult *res, const char *scope)
+{
+	for (int i = PQntuples(res) - 1; i >= 0; i--)
+		if (text_is_same(db_text(res, i, "scope"), scope))
+			return (int)(db_i64(res, i, "total", 0) -
+			    db_i64(res, i, "rank", 0));
+	return 0;
+}
+
+static void
 budgets(struct page *p)
 {
-	PGresult	*res = html_query(p, sql_budget_page, 0, NULL);
-	const char	*customer;
-	int		 i;
+	const char *part = html_field(p, "customer");
+	SCOPED_ROWS PGresult *res = html_query(p, sql_budget_page, 1, &part);
+	const int customers = omitted_budgets(res, "customer");
+	const int jobs = omitted_budgets(res, "job");
 
-	if (PQntuples(res) > 0)
-		html_put(p, "<h2>Budgets</h2><div class=\"stack money\"><table>"
-		    "<thead><tr><th>Budget</th><th>Used</th>"
-		    "<th class=\"n\">Limit</th>"
-		    "<th class=\"n\">Spent</th>"
-		    "<th class=\"n\">Reserved</th><th class=\"n\">At risk</th>"
-		    "<th class=\"n\">Left</th>"
-		    "<th>Resets (UTC)</th></tr></thead><tbody>");
-	for (i = 0; i < PQntuples(res); i++) {
-		customer = db_text(res, i, "customer");
-		html_put(p, "<tr><th>%s%s%s</th><td><meter min=\"0\" max="
-		    "\"1000\" high=\"800\" value=\"%s\"></meter></td>",
-		    db_text(res, i, "name"), customer != NULL ? ", " : "",
-		    customer, db_text(res, i, "used"));
-		html_money_cell(p, res, i, "hard", "limit");
-		html_money_cell(p, res, i, "spent", "spent");
-		html_money_cell(p, res, i, "reserved", "reserved");
-		html_money_cell(p, res, i, "at_risk", "at risk");
-		html_money_cell(p, res, i, "left", "left");
-		html_put(p, "<td class=\"time\" data-label=\"resets\">%s</td>"
-		    "</tr>", db_text(res, i, "turns"));
+	if (PQntuples(res) == 0)
+		return;
+	html_put(p, "<h2>Budgets</h2><div class=\"stack money\"><table>"
+	    "<thead><tr><th>Budget</th><th>Used</th><th class=\"n\">Limit</th>"
+	    "<th class=\"n\">Spent</th><th class=\"n\">Reserved</th>"
+	    "<th class=\"n\">At risk</th><th class=\"n\">Left</th>"
+	    "<th>Resets (UTC)</th></tr></thead><tbody>");
+	for (int i = 0; i < PQntuples(res); i++)
+		budget_row(p, res, i);
+	html_put(p, "</tbody></table></div>");
+	if (customers > 0)
+		html_put(p, "<p class=\"dim\">Not shown: %d more limit%s of "
+		    "customers, with a smaller share used. The field Customer "
+		    "above finds any of them.</p>", customers,
+		    plural_s(customers));
+	if (jobs > 0)
+		html_put(p, "<p class=\"dim\">Not shown: %d more limit%s of "
+		    "runs and batches. <code>payonce budget</code> lists them."
+		    "</p>", jobs, plural_s(jobs));
+}
+
+/* The largest sums.  The field "customer" narrows a list of customers. */
+static PGresult *
+read_parts(struct page *p, const struct spend *s, const char *by)
+{
+	const char *params[SPEND_PARAMS + 1];
+	char all[SPEND_SQL_MAX];
+	const bool is_narrowed = strcmp(by, "customer") == 0 &&
+	    html_field(p, "customer") != NULL;
+
+	spend_query(s, SPEND_EXPORT, all, params);
+	params[SPEND_PARAMS] = html_field(p, "customer");
+
+	SCOPED_TEXT char *where = mem_printf("WHERE payonce.name_contains("
+	    "customer, (SELECT payonce.search_form($%d)))", SPEND_PARAMS + 1);
+	SCOPED_TEXT char *sql = mem_printf("SELECT %s, currency, attempts, "
+	    "spent, estimated, at_risk, count(*) OVER () AS total FROM (%s) e "
+	    "%s ORDER BY e.spent DESC NULLS LAST LIMIT %d", by, all,
+	    text_if(is_narrowed, where), PARTS);
+
+	return html_query(p, sql, SPEND_PARAMS + is_narrowed, params);
+}
+
+static void
+part_row(struct page *p, const struct spend *s, const PGresult *res, int row)
+{
+	html_put(p, "<tr>");
+	for (size_t k = 0; k < s->nby; k++) {
+		const char *text = db_text(res, row, s->by[k]->column);
+
+		html_put(p, "<td>");
+		if (text == NULL)
+			html_put(p, "%s", s->by[k]->none);
+		else if (strcmp(s->by[k]->name, "customer") == 0)
+			html_link(p, "/find?customer=", text);
+		else
+			html_put(p, "%s",
+			    folder_label(&p->console->reader, text));
+		html_put(p, "</td>");
 	}
-	if (PQntuples(res) > 0)
-		html_put(p, "</tbody></table></div>");
-	PQclear(res);
+	html_put(p, "<td class=\"n\" data-label=\"requests\">%s</td>",
+	    db_text(res, row, "attempts"));
+	html_money_cell(p, res, row, "spent", "spent");
+	html_money_cell(p, res, row, "estimated", "of that estimated");
+	html_money_cell(p, res, row, "at_risk", "at risk");
+	html_put(p, "</tr>");
 }
 
 static void
 parts(struct page *p, struct spend s, const char *title, const char *by)
 {
-	const char	*params[SPEND_PARAMS], *text;
-	char		 all[SPEND_SQL_MAX], sql[2 * SPEND_SQL_MAX];
-	PGresult	*res;
-	size_t		 k;
-	int		 i;
+	const bool is_by_customer = strcmp(by, "customer") == 0;
 
 	s.is_shown = true;
 	(void)spend_group_by(&s, by);
-	spend_query(&s, SPEND_EXPORT, all, params);
-	(void)snprintf(sql, sizeof(sql), "SELECT %s, currency, attempts, "
-	    "spent, estimated, at_risk FROM (%s) e ORDER BY e.spent DESC "
-	    "NULLS LAST LIMIT %d", by, all, PARTS);
-	if (PQntuples(res = html_query(p, sql, SPEND_PARAMS, params)) == 0) {
-		PQclear(res);
+
+	SCOPED_ROWS PGresult *res = read_parts(p, &s, by);
+	const int omitted = (int)db_i64(res, 0, "total", 0) - PQntuples(res);
+
+	if (res != NULL && PQntuples(res) == 0 && is_by_customer &&
+	    html_field(p, "customer") != NULL)
+		html_put(p, "<h2>%s</h2><p>No customer with that in their name "
+		    "has bought anything in this period.</p>", title);
+	if (PQntuples(res) == 0)
 		return;
-	}
 	html_put(p, "<h2>%s</h2><div class=\"stack money\"><table><thead><tr>",
 	    title);
-	for (k = 0; k < s.nby; k++)
+	for (size_t k = 0; k < s.nby; k++)
 		html_put(p, "<th class=\"group\">%s</th>", s.by[k]->name);
 	html_put(p, "<th class=\"n\">Requests</th><th class=\"n\">Spent</th>"
 	    "<th class=\"n\">Of that estimated</th><th class=\"n\">At risk"
 	    "</th></tr></thead><tbody>");
-	for (i = 0; i < PQntuples(res); i++) {
-		html_put(p, "<tr>");
-		for (k = 0; k < s.nby; k++) {
-			text = folder_label(&p->console->reader, db_text(res, i,
-			    s.by[k]->column));
-			html_put(p, "<td>%s</td>", text != NULL ? text :
-			    s.by[k]->none);
-		}
-		html_put(p, "<td class=\"n\" data-label=\"requests\">%s</td>",
-		    db_text(res, i, "attempts"));
-		html_money_cell(p, res, i, "spent", "spent");
-		html_money_cell(p, res, i, "estimated", "of that estimated");
-		html_money_cell(p, res, i, "at_risk", "at risk");
-		html_put(p, "</tr>");
-	}
-	html_put(p, "</tbody></table></div><p class=\"dim\">%s<a href=\""
-	    "/money.csv?since=%s&amp;until=%s&amp;by=%s\">Download CSV</a></p>",
-	    i == PARTS ? "These are the 50 largest; the CSV has all. " : "",
-	    s.since, s.until, by);
-	PQclear(res);
+	for (int i = 0; i < PQntuples(res); i++)
+		part_row(p, &s, res, i);
+	html_put(p, "</tbody></table></div><p class=\"dim\">");
+	if (omitted > 0)
+		html_put(p, "These are the %d largest, and %d more %s not "
+		    "shown. %sThe CSV has all. ", PARTS, omitted,
+		    omitted == 1 ? "is" : "are", text_if(is_by_customer,
+		    "The field Customer above finds any of them. "));
+	html_put(p, "<a href=\"/money.csv?since=%s&amp;until=%s&amp;by=%s\">"
+	    "Download CSV</a></p>", s.since, s.until, by);
 }
 
 static void
@@ -238,7 +306,13 @@ read_period(const struct page *p, struct spend *s)
 {
 	const char	*since = html_field(p, "since");
 	const char	*until = html_field(p, "until");
+	const char	*customer = text_or_empty(html_field(p, "customer"));
 
+	if (text_valid_len(customer, strlen(customer)) != strlen(customer)) {
+		(void)strlcpy(s->error, "The customer's name must be UTF-8.",
+		    sizeof(s->error));
+		return false;
+	}
 	if (html_field(p, "month") != NULL)
 		return spend_period(s, html_field(p, "month"), since, until);
 	return spend_period(s, NULL, since != NULL ? since : "29d",
@@ -252,13 +326,19 @@ money_show(struct page *p, const struct spend *s, bool is_valid)
 	html_put(p, "<form id=\"search\" class=\"search\" action=\"/money\">"
 	    "<label>From (UTC)<input type=\"date\" name=\"since\" value=\"%s\">"
 	    "</label><label>Through<input type=\"date\" name=\"until\" value="
-	    "\"%s\"></label><button class=\"period\">Show</button></form>"
+	    "\"%s\"></label><label>Customer<input name=\"customer\" value="
+	    "\"%s\" placeholder=\"any part of a name\"></label>"
+	    "<button class=\"period\">Show</button></form>"
 	    "<p class=\"periods\"><a href=\"/money?since=today\">Today</a> "
 	    "<a href=\"/money\">"
 	    "Last 30 days</a> <a href=\"/money?month=this\">This "
 	    "month</a> <a href=\"/money?month=last\">Last month</a>"
-	    "</p>", s->since, s->until);
+	    "</p>", s->since, s->until, html_field(p, "customer"));
 	if (is_valid) {
+		if (html_field(p, "customer") != NULL)
+			html_put(p, "<p>Budgets and By customer have only the "
+			    "customers with that in their names. All other "
+			    "sums are the whole service's.</p>");
 		totals(p, s);
 		latest_others(p);
 		budgets(p);

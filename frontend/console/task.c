@@ -153,6 +153,9 @@ facts(struct page *p, const PGresult *res)
 	const char	*cost = billed != NULL ? billed : words_guess(
 			    db_text(res, 0, "reason"), db_text(res, 0,
 			    "cost_estimated"));
+	/* For a step that fell back, its fallback's page has the advice. */
+	const char	*cause = db_text(res, 0, "fell_back_to") == NULL ?
+			    db_text(res, 0, "cause") : NULL;
 	int64_t		 left = db_i64(res, 0, "left_s", 0);
 	char		 span[32], compared[COMPARISON_MAX], again[AGAIN_TEXT];
 
@@ -160,7 +163,7 @@ facts(struct page *p, const PGresult *res)
 	    "\"status %s\">%s</span></p><p>%s %s</p><p>%s</p><dl>",
 	    words_task_status(res, 0), words_task_status(res, 0),
 	    words != NULL ? words : db_text(res, 0, "reason"),
-	    cause_find(db_text(res, 0, "cause"))->explanation,
+	    cause_find(cause)->explanation,
 	    db_text(res, 0, "detail"));
 	words_span(left, span, sizeof(span));
 	if (strcmp(status, "PENDING") == 0)
@@ -328,7 +331,8 @@ task_page(struct page *p)
 	    (res = html_query(p, sql_task_page, 1, params)) == NULL ||
 	    PQntuples(res) == 0) {
 		PQclear(res);
-		html_begin(p, "", "There is no such task");
+		html_begin(p, "",
+		    p->is_unanswered ? "Task" : "There is no such task");
 		html_end(p);
 		return 404;
 	}

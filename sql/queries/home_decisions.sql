@@ -1,20 +1,23 @@
 -- The latest decisions about parked tasks, and corrections of their amounts.  Those that one
--- person made in one minute with one note are one row.  Only the newest rows are read.
+-- person made in one minute with one note are one row.  $1 is a page of 50, with one row more.
+-- Page 0 is Home's: it has 8, and reads only the newest rows.
 -- A correction's note is stored only in its event, after the first "; " (resolve.sql).
 SELECT action, actor, note, count(DISTINCT task_id) AS tasks, min(task_id) AS task,
        array_to_string((array_agg(DISTINCT task_id ORDER BY task_id))[2:], ' ') AS others,
        sum(cost) AS cost, currency,
        to_char(max(at) AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI') AS time
   FROM (SELECT action, superseded_by, note, task_id, cost_entered, currency, superseded_at
-	  FROM (SELECT * FROM payonce.past_attempt ORDER BY id DESC LIMIT 2000) p
+	  FROM (SELECT * FROM payonce.past_attempt ORDER BY id DESC
+		LIMIT CASE WHEN $1::bigint = 0 THEN 2000 END) p
 	 WHERE action IN ('adopt', 'unadopt', 'requeue', 'failed', 'succeeded')
 	UNION ALL
 	SELECT 'correct', actor, (
 		SELECT substring(e.detail FROM '; (.*)') FROM payonce.task_event e
 		 WHERE e.task_id = c.task_id AND e.reason = 'cost_corrected' AND e.at >= c.at
 		 ORDER BY e.id LIMIT 1), task_id, billed, currency, at
-	  FROM (SELECT * FROM payonce.cost_correction ORDER BY id DESC LIMIT 200) c
+	  FROM (SELECT * FROM payonce.cost_correction ORDER BY id DESC
+		LIMIT CASE WHEN $1 = 0 THEN 200 END) c
 	 WHERE source = 'resolve') d(action, actor, note, task_id, cost, currency, at)
  GROUP BY action, actor, note, currency, date_trunc('minute', at)
- ORDER BY max(at) DESC
- LIMIT 8
+ ORDER BY max(at) DESC, task
+ LIMIT CASE WHEN $1 = 0 THEN 8 ELSE 51 END OFFSET 50 * greatest($1 - 1, 0)

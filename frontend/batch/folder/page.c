@@ -20,7 +20,8 @@
 #include "common/scope_stdio.h"
 #include "common/text.h"
 #include "frontend/batch/batch.h"
-#include "frontend/lib/advice/again.h"
+#include "frontend/batch/job/command_line.h"
+#include "frontend/batch/job/service_words.h"
 #include "frontend/lib/command/json_text.h"
 #include "frontend/lib/report/progress.h"
 
@@ -128,17 +129,24 @@ is_replaceable(const struct output *o, const char *name)
 static void
 put_order(struct page *p, const char *folder)
 {
-	const bool is_short = again_is_stored();
+	const struct batch *b = p->output->batch;
+	bool lacks_secret = false;
+	SCOPED_TEXT char *service = b->real != NULL ? mem_strdup("") :
+	    service_words(b->cli, &lacks_secret);
+	const bool is_whole = command_line_is_recallable() && service != NULL;
 	SCOPED_TEXT char *path =
 	    mem_printf("%s%s", text_if(*folder == '-', "./"), folder);
 	SCOPED_TEXT char *word = words_quote(path);
 
-	put(p, "<aside id=order aria-label=\"Your choices\" data-command=\""
-	    "%t%t\" hidden><p><b id=price role=status></b> <label for=command>",
-	    text_if(is_short, "payonce batch "), text_if(is_short, word));
-	if (is_short)
+	put(p, "<aside id=order aria-label=\"Your choices\" data-command=\"");
+	if (is_whole)
+		put(p, "payonce%t batch %t", service, word);
+	put(p, "\" hidden><p><b id=price role=status></b> <label for=command>");
+	if (is_whole)
 		put(p, "The batch's owner runs this in the directory above "
-		    "“<bdi>%t</bdi>”. It asks before it buys.", folder);
+		    "“<bdi>%t</bdi>”. It asks before it buys.%t", folder,
+		    text_if(lacks_secret, " The database's password is left "
+		    "out, so it must be in PGPASSWORD or ~/.pgpass."));
 	else
 		put(p, "The batch's owner adds this to the command that made "
 		    "“<bdi>%t</bdi>”.", folder);

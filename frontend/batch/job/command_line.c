@@ -2,8 +2,9 @@
  * command_line.c - a batch's stored command, and `payonce batch DIR`, which
  * runs it.
  *
- * The command is in the private instance's database, as "cd DIR && payonce
- * batch ...".  It is never taken from the folder, which may be someone else's.
+ * The command is in the database of the private instance or the service, as
+ * "cd DIR && payonce batch ...".  It is never taken from the folder, which may
+ * be someone else's.
  */
 #include "frontend/batch/job/command_line.h"
 
@@ -32,10 +33,19 @@ static struct {
 	char		**paths;	/* made absolute */
 	size_t		 npaths;
 	char		 folder[PATH_MAX];
+	char		 conf_path[PATH_MAX];
 } kept;
 
+/* Whether `payonce batch DIR` repeats this command. */
+static bool is_recallable;
+
+static const char service_sql[] =
+    "SELECT typed_command->>'command' AS command, typed_command->>'out_path' "
+    "AS out_path, dedupe_key FROM payonce.job WHERE dedupe_key = $1 AND "
+    "typed_command->>'role' = session_user";
+
 char *
-command_line_format(void)
+command_line_format(bool names_no_service)
 {
 	SCOPED_LINE char *line = NULL;
 	char cwd[PATH_MAX];
@@ -44,7 +54,8 @@ command_line_format(void)
 
 	if (to == NULL)
 		return NULL;
-	again_print(to, &(struct again){ .is_for_storing = true });
+	again_print(to, &(struct again){ .is_for_storing = true,
+	    .names_no_service = names_no_service });
 	if (fclose(to) != 0 || len == 0 || getcwd(cwd, sizeof(cwd)) == NULL)
 		return NULL;
 	line[len - 1] = '\0';
@@ -94,7 +105,14 @@ command_line_note(const char *out, bool is_stored)
 	for (size_t i = 0; i < opts_line.count; i++)
 		opts_line.args[i].is_stored = !(opts_line.args[i].opt.flags &
 		    (OPT_ONCE | OPT_UNSTORED));
-	again_shorten(is_stored && !reads_pipe() ? out : NULL);
+	is_recallable = is_stored && !reads_pipe();
+	again_shorten(is_recallable ? out : NULL);
+}
+
+bool
+command_line_is_recallable(void)
+{
+	return is_recallable;
 }
 
 /* Undoes words_quote() in place, and returns the number of words. */
@@ -300,7 +318,7 @@ announce(const struct cli *cli, const char *out)
 {
 	const bool has_pipe = reads_pipe();
 	const char *file = find_operand(1)->word;
-	SCOPED_TEXT char *command = command_line_format();
+	SCOPED_TEXT char *command = command_line_format(false);
 	const bool is_usable = !has_pipe && access(file, F_OK) == 0;
 
 	if (is_usable && command != NULL)
@@ -376,10 +394,11 @@ refuse_unstored(const struct cli *cli, const char *out, bool is_replaced)
 		    "same options as before, since another request buys every "
 		    "row again", out);
 	else
-		cli_fail(cli, NULL, "no command is stored for %s: it ran at a "
-		    "service or with an earlier\n  release, or was purged. "
-		    "Give the full command with the same options as\n  before, "
-		    "since another request buys every row again", out);
+		cli_fail(cli, NULL, "no command is stored for %s: it ran at "
+		    "another service, as another\n  role or with an earlier "
+		    "release, or was purged. Give the full command with\n  the "
+		    "same options as before, since another request buys every "
+		    "row again", out);
 	if (find_operand(0) != NULL) {
 		*find_operand(0) = (struct arg){ .role = ARG_OPTION,
 		    .word = "--out", .value = out, .is_split = true,
@@ -421,6 +440,43 @@ check_unmarked(const struct cli *cli, const char *out)
 	    "results there; a new batch needs MODEL, FILE and --out", out);
 }
 
+/* The stored command may run in another directory. */
+static void
+anchor_conf_path(struct cli *cli)
+{
+	if (cli->conf_path == NULL ||
+	    realpath(cli->conf_path, kept.conf_path) == NULL)
+		return;
+	for (int i = 1; i < opts_line.nstart; i++)
+		if (opts_line.start[i] == cli->conf_path)
+			opts_line.start[i] = kept.conf_path;
+	cli->conf_path = kept.conf_path;
+}
+
+/* Asks the private instance, and a service if none has that batch. */
+static int
+find_stored(struct cli *cli, const char *key, const char *out, PGresult **ret)
+{
+	if (cli->conf_path == NULL && cli->conninfo == NULL) {
+		const int rc = instance_query_batch(cli, opts_value("state"),
+		    key, out, "SELECT command, out_path, dedupe_key FROM "
+		    "payonce.job WHERE dedupe_key = $1 AND command IS NOT NULL",
+		    ret);
+
+		if (rc != 0 || *ret != NULL || !instance_is_shadowed())
+			return rc;
+	}
+	if (opts_find("real-money") != NULL)
+		return 0;
+	anchor_conf_path(cli);
+
+	const int rc = db_open(cli);
+	if (rc != 0)
+		return rc;
+	*ret = db_query(cli, service_sql, 1, &key);
+	return *ret != NULL ? 0 : EXIT_CODE_FAILED;
+}
+
 int
 command_line_recall(struct cli *cli, const struct opt *opts, size_t nopts)
 {
@@ -442,15 +498,10 @@ command_line_recall(struct cli *cli, const struct opt *opts, size_t nopts)
 		    "only options, and not \"%s\"%s", out, second->word,
 		    text_if(opts_find("take|redo") != NULL,
 		    "; separate rows with commas, as in --take A=2,B=2"));
-	if (cli->conf_path == NULL && cli->conninfo == NULL) {
-		const int rc = instance_query_batch(cli, opts_value("state"),
-		    key, out, "SELECT command, out_path, dedupe_key FROM "
-		    "payonce.job WHERE dedupe_key = $1 AND command IS NOT NULL",
-		    &res);
 
-		if (rc != 0)
-			return rc;
-	}
+	const int rc = find_stored(cli, key, out, &res);
+	if (rc != 0)
+		return rc;
 	if (PQntuples(res) > 0 && folder_record_has_command(out, res))
 		return adopt(cli, res, out, opts, nopts);
 	return refuse_unstored(cli, out, PQntuples(res) > 0);

@@ -6,10 +6,18 @@
 
 #include "frontend/lib/report/report.h"
 
-/* This command, for any working directory; NULL if it cannot be stored. */
-char	*command_line_format(void);
-/* Tells the advice whether this command is now the stored one of out. */
+/*
+ * This command, for any working directory; NULL if it cannot be stored.  With
+ * names_no_service it lacks -c and -d, of which the latter may have a password.
+ */
+char	*command_line_format(bool names_no_service);
+/*
+ * Notes whether this command is now the stored one.  Advice then names only the
+ * folder out, unless that is NULL.
+ */
 void	 command_line_note(const char *out, bool is_stored);
+/* Whether `payonce batch DIR` repeats this command. */
+bool	 command_line_is_recallable(void);
 /*
  * Call it after opts_scan().  If the arguments name only a batch's folder, it
  * adds the stored ones to opts_line, and enters their working directory.

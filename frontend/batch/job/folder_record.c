@@ -56,7 +56,7 @@ folder_record_has_command(const char *out, const PGresult *res)
 static int
 write_digests(const struct batch *b, const char *former)
 {
-	SCOPED_TEXT char *own = command_line_format();
+	SCOPED_TEXT char *own = command_line_format(b->real == NULL);
 	const char *commands[] = { text_or_empty(own), former };
 	char text[2 * SHA256_TEXT] = "";
 
@@ -74,9 +74,10 @@ write_digests(const struct batch *b, const char *former)
 static int
 announce_command(struct batch *b)
 {
-	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT command, "
-	    "out_path, dedupe_key FROM payonce.job WHERE id = $1", 1,
-	    (const char *[]){ b->job.id });
+	SCOPED_ROWS PGresult *res = db_query(b->cli, "SELECT coalesce(command, "
+	    "typed_command->>'command') AS command, coalesce(out_path, "
+	    "typed_command->>'out_path') AS out_path, dedupe_key FROM "
+	    "payonce.job WHERE id = $1", 1, (const char *[]){ b->job.id });
 
 	if (res == NULL)
 		return EXIT_CODE_FAILED;
@@ -88,31 +89,36 @@ announce_command(struct batch *b)
 int
 folder_record_confirm(struct batch *b)
 {
-	if (b->real == NULL)
-		return 0;
 	return write_digests(b, NULL);
 }
 
 int
 folder_record_save(struct batch *b)
 {
+	const bool is_private = b->real != NULL;
 	char path[PATH_MAX];
 
-	if (b->real == NULL)
-		return 0;
 	if (realpath(b->out, path) == NULL)
 		return output_fail(b);
-	if (instance_record(b->cli, b->real, b->out) != 0 ||
-	    announce_command(b) != 0)
+	if (is_private && instance_record(b->cli, b->real, b->out) != 0)
+		return EXIT_CODE_FAILED;
+	if (announce_command(b) != 0)
 		return EXIT_CODE_FAILED;
 
-	SCOPED_TEXT char *command = command_line_format();
-	const int rc = db_execute(b->cli,
-	    "UPDATE payonce.job SET out_path = $2, command = $3 WHERE id = $1",
-	    3, (const char *[]){ b->job.id, path, command });
+	SCOPED_TEXT char *command = command_line_format(!is_private);
 
-	command_line_note(b->out, command != NULL);
-	return rc;
+	if (!is_private && text_valid_len(path, strlen(path)) != strlen(path))
+		return 0;
+
+	const char *params[] = { b->job.id, path, command };
+
+	/* At a service, advice may be followed under another role. */
+	command_line_note(is_private ? b->out : NULL, command != NULL);
+	if (is_private)
+		return db_execute(b->cli, "UPDATE payonce.job SET out_path = "
+		    "$2, command = $3 WHERE id = $1", 3, params);
+	return db_execute(b->cli, "SELECT payonce.batch_keep_command($1, $2, "
+	    "$3)", 3, params);
 }
 
 void

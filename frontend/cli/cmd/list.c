@@ -69,7 +69,6 @@ answer_cell(struct cli *cli, struct table *t, const PGresult *res, int row)
 static void
 list_row(const struct cli *cli, struct table *t, const PGresult *res, int row)
 {
-	const char	*status = db_text(res, row, "status");
 	char		*what = tasks_what(res, row);
 	char		 ago[32], money[64];
 

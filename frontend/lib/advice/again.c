@@ -41,12 +41,6 @@ again_shorten(const char *out)
 }
 
 bool
-again_is_stored(void)
-{
-	return folder != NULL;
-}
-
-bool
 again_can_ask(void)
 {
 	return isatty(STDIN_FILENO) == 1;

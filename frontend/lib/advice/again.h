@@ -27,8 +27,6 @@ struct again {
 
 /* Prints `payonce batch FOLDER` from now on where it suffices, unless NULL. */
 void	again_shorten(const char *folder);
-/* Whether `payonce batch DIR` continues this batch. */
-bool	again_is_stored(void);
 /* Whether a pasted command can ask its user; otherwise it needs --yes. */
 bool	again_can_ask(void);
 /* The working directory, if it is no longer the user's. */

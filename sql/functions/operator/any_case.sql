@@ -105,22 +105,43 @@ BEGIN
 	 ORDER BY t.id DESC LIMIT p_limit;
 END $$;
 
--- Up to ten customers whose names begin with the typed text.
-CREATE OR REPLACE FUNCTION payonce.customers_beginning(p_text text) RETURNS SETOF text
+-- A name as a search compares it: in lower case, and in a UTF-8 database also without its accents
+-- and in one Unicode form.
+CREATE OR REPLACE FUNCTION payonce.search_form(p_name text) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp SET jit = off
+AS $$
+BEGIN
+	IF octet_length(p_name) = length(p_name) OR getdatabaseencoding() <> 'UTF8' THEN
+		RETURN payonce.fold_case(p_name);
+	END IF;
+	p_name := payonce.fold_case(regexp_replace(normalize(p_name, NFKD), '[\u0300-\u036f]', '', 'g'));
+	-- In upper case, a sharp s is "SS", and a final sigma is like any other.
+	RETURN regexp_replace(translate(p_name, chr(962), chr(963)), '\u00df', 'ss', 'g');
+END $$;
+
+-- Whether a name contains p_part, which is in its search_form().  The planner inlines this
+-- function, so a name in ASCII costs no call.
+CREATE OR REPLACE FUNCTION payonce.name_contains(p_name text, p_part text) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+	SELECT strpos(CASE WHEN p_name COLLATE "C" ~ '[^ -~]' THEN payonce.search_form(p_name)
+	    ELSE lower(p_name COLLATE "C") END, p_part) > 0
+$$;
+
+-- Up to p_limit customers whose names contain the typed text.  Each name costs one probe of
+-- task_owner_spelling, however many tasks it has.
+CREATE OR REPLACE FUNCTION payonce.customers_containing(p_text text, p_limit int)
+RETURNS SETOF text LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 DECLARE
-	v_prefixes	text[] := payonce.spellings(payonce.trim_typed(p_text),
-			    'payonce.generation_task', 'customer');
+	v_part	text := payonce.search_form(payonce.trim_typed(p_text));
 BEGIN
-	RETURN QUERY WITH RECURSIVE names(prefix, name) AS (
-		SELECT p.prefix, (SELECT min(t.customer COLLATE "C") FROM payonce.generation_task t
-		    WHERE t.customer COLLATE "C" >= p.prefix)
-		  FROM unnest(v_prefixes) p(prefix)
+	RETURN QUERY WITH RECURSIVE names(name) AS (
+		SELECT min(t.customer COLLATE "C") FROM payonce.generation_task t
 		UNION ALL
-		SELECT n.prefix, (SELECT min(t.customer COLLATE "C") FROM payonce.generation_task t
+		SELECT (SELECT min(t.customer COLLATE "C") FROM payonce.generation_task t
 		    WHERE t.customer COLLATE "C" > n.name)
-		  FROM names n WHERE starts_with(n.name, n.prefix))
-	SELECT n.name FROM names n WHERE starts_with(n.name, n.prefix) LIMIT 10;
+		  FROM names n WHERE n.name IS NOT NULL)
+	SELECT n.name FROM names n WHERE payonce.name_contains(n.name, v_part) LIMIT p_limit;
 END $$;

@@ -171,7 +171,8 @@ BEGIN
 	END LOOP;
 	PERFORM payonce.purge_copies(v_ids, store);
 	-- A batch's command line has its prompt.
-	UPDATE payonce.job j SET command = NULL WHERE j.command IS NOT NULL AND j.id = ANY (
+	UPDATE payonce.job j SET command = NULL, typed_command = NULL
+	 WHERE num_nonnulls(j.command, j.typed_command) > 0 AND j.id = ANY (
 	    ARRAY(SELECT t.job_id FROM payonce.generation_task t WHERE t.id = ANY (v_ids)));
 	-- run_is_stale() needs the input to tell whether a call has changed an object.
 	UPDATE payonce.run_mention m SET is_change = payonce.run_changes_object(t, m.object)
