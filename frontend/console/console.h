@@ -209,8 +209,10 @@ PGresult	*answers_table(struct page *, const char *const *params,
 bool	 task_media(struct page *, const char *id, const char *n,
 	    const char *path, const char *type);
 
-/* task.c: "waits for clip (submitted), voice (parked)" */
-void	 task_awaited(struct page *, const char *id);
+/* task.c: lead, and "clip (submitted), voice (parked)"; false: there is none */
+bool	 task_awaited(struct page *, const char *id, const char *lead);
+/* task.c: if the row has fallen back, a link to its fallback, and its fate */
+void	 task_fell_back(struct page *, const PGresult *, int row);
 
 /* timeline.c: one bar, or a section with one for each step; not for a batch */
 void	 timeline_task(struct page *, const char *task);

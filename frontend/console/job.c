@@ -22,11 +22,12 @@ static const char	state_sql[] =
     "('FAILED', 'CANCELED') AND payonce.can_retry(task_id)) AS can_retry "
     "FROM (SELECT nullif(payonce.combined_status(array_agg(DISTINCT "
     "effective_status)), CASE WHEN count(fault) > 0 THEN 'SUCCEEDED' END) AS "
-    "status, count(*) FILTER (WHERE status = 'FAILED' AND effective_status <> "
-    "status) AS spared FROM payonce.job_task WHERE job_id = $1) s";
+    "status, count(*) FILTER (WHERE effective_status = 'FAILED') AS required "
+    "FROM payonce.job_task WHERE job_id = $1) s";
 
 static const char	files_sql[] =
-    "SELECT a.n - 1 AS n, a.file->>'path' AS path, a.file->>'type' AS type "
+    "SELECT a.n - 1 AS n, a.file->>'path' AS path, a.file->>'type' AS type, "
+    "a.file->>'error' AS error "
     "FROM payonce.generation_task t, jsonb_array_elements(t.result->"
     "'artifacts') WITH ORDINALITY a(file, n) WHERE t.id = $1 AND a.n > 1 "
     "ORDER BY a.n LIMIT 99";
@@ -197,10 +198,10 @@ can_cancel(struct page *p, const char *job, const struct progress *g)
 static void
 put_failures(struct page *p, const struct progress *g, const PGresult *state)
 {
-	int64_t spared = 0;
+	int64_t spared = g->failed - db_i64(state, 0, "required", 0);
 
-	if (!text_is_same(db_text(state, 0, "status"), "FAILED"))
-		spared = db_i64(state, 0, "spared", 0);
+	if (spared < 0 || text_is_same(db_text(state, 0, "status"), "FAILED"))
+		spared = 0;
 	figure(p, g->failed - spared, "failed");
 	if (spared > 0)
 		html_put(p, "<a href=\"?status=failed\"><b class=\"status\">%d"
@@ -252,11 +253,15 @@ summary(struct page *p, const char *job, const struct progress *g,
 }
 
 static void
-file_link(struct page *p, const char *id, const char *n, bool is_here)
+file_link(struct page *p, const char *id, const char *n, bool is_here,
+    const char *error)
 {
 	if (is_here)
 		html_put(p, "<a href=\"/file/%s/%s\" download>Download</a>", id,
 		    n);
+	else if (error != NULL)
+		html_put(p, "<a href=\"/task/%s\">A file that could not be "
+		    "downloaded</a>", id);
 	else
 		html_put(p, "<a href=\"/task/%s\">A file that is not on this "
 		    "host</a>", id);
@@ -280,9 +285,38 @@ further_tiles(struct page *p, const PGresult *tiles, int row)
 		    "</a></p><p class=\"dim\">file %d of %s</p>", id,
 		    text_if(name == NULL, "#"), text_or(name, id), i + 2,
 		    db_text(tiles, row, "files"));
-		file_link(p, id, n, is_here);
+		file_link(p, id, n, is_here, db_text(res, i, "error"));
 		html_put(p, "</figcaption></figure>");
 	}
+}
+
+static void
+put_vendor(struct page *p, const PGresult *res, int row)
+{
+	const char *vendor = db_text(res, row, "vendor");
+	const char *model = db_text(res, row, "vendor_model");
+
+	html_put(p, "<p class=\"dim\">%s%s%s</p>", vendor,
+	    text_if(vendor != NULL && model != NULL, ", "), model);
+}
+
+static void
+put_why(struct page *p, const PGresult *res, int row)
+{
+	const char *id = db_text(res, row, "id");
+	const char *status = db_text(res, row, "status");
+	bool is_said = strcmp(status, "SUCCEEDED") == 0;
+
+	html_put(p, "<p class=\"why\">");
+	if (strcmp(status, "WAITING") == 0) {
+		(void)task_awaited(p, id, "waits for ");
+		is_said = true;
+	} else if (text_is_same(db_text(res, row, "reason"), "parent_failed")) {
+		is_said = task_awaited(p, id, "needed ");
+	}
+	if (!is_said)
+		html_put(p, "%s", db_text(res, row, "why"));
+	html_put(p, "</p>");
 }
 
 static void
@@ -303,16 +337,16 @@ tile(struct page *p, const PGresult *res, int i)
 	html_put(p, "<a href=\"/task/%s\"><b>%s%s</b></a></p><p><span class=\""
 	    "status %s\">%s</span> %s</p>", id, text_if(name == NULL, "#"),
 	    text_or(name, id), status, status, cost);
-	html_put(p, "<p class=\"dim\">%s</p><p class=\"why\">",
-	    db_text(res, i, "role"));
-	if (strcmp(status, "waiting") == 0)
-		task_awaited(p, id);
-	else if (strcmp(status, "succeeded") != 0)
-		html_put(p, "%s", db_text(res, i, "why"));
-	html_put(p, "</p>");
+	if (db_bool(res, i, "is_step"))
+		put_vendor(p, res, i);
+	html_put(p, "<p class=\"dim\">%s</p>", db_text(res, i, "role"));
+	put_why(p, res, i);
+	task_fell_back(p, res, i);
 	html_put(p, "<p>%s</p>", db_text(res, i, "prompt"));
-	if (db_i64(res, i, "files", 0) > 0)
-		file_link(p, id, "0", has_file);
+	if (db_bool(res, i, "is_purged"))
+		html_put(p, "<p>Its input and its files were erased.</p>");
+	else if (db_i64(res, i, "files", 0) > 0)
+		file_link(p, id, "0", has_file, db_text(res, i, "file_error"));
 	html_put(p, "</figcaption></figure>");
 	if (db_i64(res, i, "files", 0) > 1)
 		further_tiles(p, res, i);

@@ -255,9 +255,13 @@ put_task(struct page *p, const PGresult *res, int row)
 	const char	*status = words_status(db_text(res, row, "status"));
 
 	html_put(p, "<tr><td class=\"name\"><a href=\"/task/%s\">#%s</a> %s "
-	    "<b>%s</b></td>", id, id,
+	    "<b>%s</b>", id, id,
 	    folder_label(&p->console->reader, db_text(res, row, "kind")),
 	    db_text(res, row, "name"));
+	if (db_text(res, row, "fallback_for") != NULL)
+		html_put(p, "<br><span class=\"dim\">bought only instead of %s"
+		    "</span>", db_text(res, row, "fallback_for"));
+	html_put(p, "</td>");
 	selection_describe(p, res, row);
 	html_put(p, "<td>");
 	html_status(p, status);

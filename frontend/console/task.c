@@ -14,6 +14,7 @@
 #include "common/fdutil.h"
 #include "common/mem.h"
 #include "common/num.h"
+#include "common/scope.h"
 #include "frontend/lib/report/causes.h"
 #include "common/text.h"
 #include "sql/queries.h"
@@ -95,18 +96,30 @@ count_unlisted(const PGresult *res)
 	return (int)db_i64(res, 0, "total", 0) - PQntuples(res);
 }
 
-void
-task_awaited(struct page *p, const char *id)
+bool
+task_awaited(struct page *p, const char *id, const char *lead)
 {
-	PGresult	*res = html_query(p, sql_task_awaited, 1, &id);
+	SCOPED_ROWS PGresult *res = html_query(p, sql_task_awaited, 1, &id);
 
 	for (int i = 0; i < PQntuples(res); i++) {
-		html_put(p, i == 0 ? "waits for " : ", ");
+		html_put(p, "%s", i == 0 ? lead : ", ");
 		put_relative(p, res, i);
 	}
 	if (count_unlisted(res) > 0)
 		html_put(p, " and %d more", count_unlisted(res));
-	PQclear(res);
+	return PQntuples(res) > 0;
+}
+
+void
+task_fell_back(struct page *p, const PGresult *res, int row)
+{
+	const char *fallback = db_text(res, row, "fell_back_to");
+
+	if (fallback != NULL)
+		html_put(p, "<p class=\"why\">Its fallback, <a href=\"/task/%s"
+		    "\">%s</a>, %s.</p>", fallback,
+		    db_text(res, row, "fallback"),
+		    words_fallback(db_text(res, row, "fallback_status")));
 }
 
 static void
@@ -160,11 +173,13 @@ facts(struct page *p, const PGresult *res)
 	char		 span[32], compared[COMPARISON_MAX], again[AGAIN_TEXT];
 
 	html_put(p, "<section class=\"card\"><p class=\"big\"><span class="
-	    "\"status %s\">%s</span></p><p>%s %s</p><p>%s</p><dl>",
+	    "\"status %s\">%s</span></p><p>%s %s</p><p>%s</p>",
 	    words_task_status(res, 0), words_task_status(res, 0),
 	    words != NULL ? words : db_text(res, 0, "reason"),
 	    cause_find(cause)->explanation,
 	    db_text(res, 0, "detail"));
+	task_fell_back(p, res, 0);
+	html_put(p, "<dl>");
 	words_span(left, span, sizeof(span));
 	if (strcmp(status, "PENDING") == 0)
 		fact_pending(p, db_text(res, 0, "id"));
@@ -185,7 +200,8 @@ facts(struct page *p, const PGresult *res)
 		    words_unbilled(db_text(res, 0, "status")));
 	}
 	fact(p, "All attempts", tasks_lost_again(res, 0, again));
-	fact(p, "Model", db_text(res, 0, "model"));
+	fact(p, "Vendor", db_text(res, 0, "vendor"));
+	fact(p, "Model", db_text(res, 0, "vendor_model"));
 	fact(p, "At the provider", db_text(res, 0, "remote_request_id"));
 	fact(p, "HTTP request id", db_text(res, 0, "trace_id"));
 	fact_link(p, "Customer", "/find?customer=",

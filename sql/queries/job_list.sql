@@ -12,12 +12,12 @@ SELECT j.id,
 	 ORDER BY id DESC
 	 LIMIT 31 OFFSET 30 * ($1::bigint - 1)) j
  CROSS JOIN LATERAL (
-	SELECT count(*) AS total,
+	SELECT count(*) FILTER (WHERE is_counted) AS total,
 	       nullif(payonce.combined_status(array_agg(DISTINCT effective_status)),
 		   CASE WHEN count(fault) > 0 THEN 'SUCCEEDED' END) AS status,
-	       count(*) FILTER (WHERE payonce.counted_status(status, effective_status) = 'SUCCEEDED'
-		   AND fault IS NULL) AS done,
-	       concat_ws(', ', nullif(count(*) FILTER (WHERE status = 'FAILED'), 0) || ' failed',
+	       count(*) FILTER (WHERE status = 'SUCCEEDED' AND fault IS NULL AND is_counted) AS done,
+	       concat_ws(', ',
+		   nullif(count(*) FILTER (WHERE status = 'FAILED' AND is_counted), 0) || ' failed',
 		   nullif(count(fault), 0) || ' unusable') AS failed
 	  FROM payonce.job_task
 	 WHERE job_id = j.id) c

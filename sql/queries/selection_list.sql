@@ -17,7 +17,7 @@ SELECT t.id, t.kind, t.status, t.customer, payonce.unwanted(t),
 	    WHEN payonce.wants_half_price(t) AND r.keeps_half_price IS NOT TRUE THEN q.cost / 2
 	    ELSE q.cost END AS cost,
        coalesce(q.currency, t.currency) AS currency,
-       cardinality($1) AS total,
+       cardinality($1) AS total, CASE WHEN l.needs_quote THEN t.fallback_for END AS fallback_for,
        CASE WHEN row_number() OVER (ORDER BY t.id) = 1 THEN (
 	   SELECT string_agg(payonce.form_word(a.id, a.attempt), ' ' ORDER BY a.id)
 	     FROM payonce.generation_task a WHERE a.id = ANY ($1)) END AS attempts

@@ -20,7 +20,9 @@ SELECT t.*, payonce.left_s(t),
              AND o.provider = t.provider AND o.id <> t.id
          LIMIT 20) s) AS shared_with, payonce.task_cause(t) AS cause,
     payonce.carrier_of(t) AS carrier, b.open_rows AS batch_rows,
-    b.amount AS batch_amount, payonce.unwanted(t), NULL AS text_only, t.trace_id,
+    b.amount AS batch_amount, payonce.unwanted(t), payonce.fell_back_to(t),
+    NULL AS text_only, t.trace_id, v.*,
+    f.id AS fallback_id, f.step AS fallback, f.status AS fallback_status,
     advice.*, again.*,
     (SELECT p.silent_host FROM payonce.parked p WHERE p.id = t.id) AS silent_host,
     t.remote_request_id AS request_id, t.result IS NOT NULL AS has_result,
@@ -56,5 +58,6 @@ FROM payonce.generation_task o,
 LEFT JOIN LATERAL (
     SELECT * FROM payonce.vendor_batch_status v
     WHERE v.carrier = t.id OFFSET 0) b ON true,
-    payonce.paid_attempts(t.id) again, payonce.advice_facts(t) advice
+    payonce.paid_attempts(t.id) again, payonce.advice_facts(t) advice,
+    payonce.vendor_of(t) v, payonce.fallback_of(t) f
 WHERE o.id = $1::bigint

@@ -9,6 +9,7 @@ SELECT id, job_id, kind, status::text AS status, reason, detail, provider,
     round(progress * 100)::int AS percent, remote_request_id, cost_actual,
     cost_estimated, currency, run_at, created_at, updated_at,
     cancel_requested_at, step, dedupe_key, retried_as,
+    CASE status WHEN 'FAILED' THEN payonce.fallback_in_place(id) END AS fell_back_to,
     coalesce(
         (SELECT concat_ws('/', b.name, step)
          FROM payonce.batch_task b

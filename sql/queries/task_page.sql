@@ -5,6 +5,7 @@ SELECT t.id, t.kind, t.provider, t.model, t.status::text AS status, t.reason,
     t.detail, t.attempt, t.job_id, t.customer, t.dedupe_key, t.trace_id,
     t.remote_request_id, t.cost_actual, t.cost_estimated, t.currency,
     payonce.can_retry(t.id), payonce.form_word(t.id, t.attempt),
+    payonce.fell_back_to(t), f.step AS fallback, f.status AS fallback_status, v.*,
     again.*, t.retried_as, (SELECT name FROM payonce.job_task WHERE task_id = t.id),
     (SELECT CASE WHEN length(s) > 2000 THEN left(s, 1000) || ' … ' || right(s, 997) ELSE s END
      FROM payonce.prompt_of(t.input) o(s)) AS prompt,
@@ -16,5 +17,6 @@ SELECT t.id, t.kind, t.provider, t.model, t.status::text AS status, t.reason,
     jsonb_pretty(t.result - 'artifacts') AS result,
     to_char(t.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS')
     AS created
-FROM payonce.generation_task t, payonce.paid_attempts(t.id) again, payonce.reply_time(t) r
+FROM payonce.generation_task t, payonce.paid_attempts(t.id) again, payonce.reply_time(t) r,
+    payonce.vendor_of(t) v, payonce.fallback_of(t) f
 WHERE t.id = $1::bigint

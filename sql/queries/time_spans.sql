@@ -1,7 +1,7 @@
 -- The time that task $1, or each step of job $2, has spent in each status, on one axis.
 -- x and width are thousandths of it.  A task has at least one row; a batch has none.
 WITH task AS (
-    SELECT t.id, c.name, t.status, t.reason, t.created_at,
+    SELECT t.id, c.name, t.status, t.reason, t.created_at, payonce.fell_back_to(t),
         coalesce(t.finished_at, now()) AS ended_at
     FROM (
         SELECT $1::bigint, NULL
@@ -22,7 +22,8 @@ span AS (
         SELECT o.id, o.at, o.to_status FROM payonce.task_event o
         WHERE o.task_id = t.id AND o.to_status IS DISTINCT FROM o.from_status
         ORDER BY o.id LIMIT 500) e)
-SELECT t.id, t.name, t.status::text, t.reason, s.to_status::text AS span_status,
+SELECT t.id, t.name, t.status::text, t.reason, t.fell_back_to,
+    s.to_status::text AS span_status,
     to_char(s.from_s, 'FM999999990.0') AS from_s,
     (1000 * s.from_s / a.length_s)::int AS x,
     (1000 * s.to_s / a.length_s)::int - (1000 * s.from_s / a.length_s)::int AS width,

@@ -18,7 +18,7 @@ SELECT id, kind, step, status::text AS status, reason, detail, progress,
             payonce.sandbox_advice(t.kind)) END) END AS waits,
     (SELECT j.name FROM payonce.job_task j WHERE j.task_id = t.id),
     CASE WHEN finished_at IS NULL THEN payonce.last_error_of(t) END AS last_error,
-    payonce.effective_status(t)::text
+    payonce.effective_status(t)::text, payonce.fell_back_to(t)
 FROM payonce.generation_task t
 WHERE CASE WHEN $1::bigint[] IS NOT NULL THEN id = ANY($1)
     WHEN $2::bigint IS NOT NULL THEN id = ANY (

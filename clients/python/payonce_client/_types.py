@@ -61,6 +61,8 @@ class TaskSummary(TypedDict):
     id: int
     url: str
     kind: str
+    # The vendor. None for a local program, and for a task that is no step until a host claims it.
+    provider: str | None
     model: str | None
     # OUTCOME_UNKNOWN means parked: it may have been billed, and waits for a person.
     status: TaskStatus
@@ -71,6 +73,8 @@ class TaskSummary(TypedDict):
     step: str | None
     # The step in whose place this one runs.
     fallback_for: str | None
+    # The task of the fallback that has taken this step's place. "reason" and "detail" say why.
+    fell_back_to: int | None
     # A decision names the attempt that its author has seen.
     attempt: int
     # Why it is parked, has failed or was canceled, as a code such as "lost" or "moderated".

@@ -29,6 +29,8 @@ export interface TaskSummary {
   id: number;
   url: string;
   kind: string;
+  /** The vendor. Null for a local program, and for a task that is no step until a host claims it. */
+  provider: string | null;
   model: string | null;
   /** `OUTCOME_UNKNOWN` means parked: it may have been billed, and waits for a person. */
   status: TaskStatus;
@@ -39,6 +41,8 @@ export interface TaskSummary {
   step: string | null;
   /** The step in whose place this one runs. */
   fallback_for: string | null;
+  /** The task of the fallback that has taken this step's place. `reason` and `detail` say why. */
+  fell_back_to: number | null;
   /** A decision names the attempt that its author has seen. */
   attempt: number;
   /** Why it is parked, has failed or was canceled, as a code such as `lost` or `moderated`. */

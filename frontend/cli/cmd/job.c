@@ -7,6 +7,7 @@
 #include "frontend/cli/cmd/cmd.h"
 #include "frontend/lib/command/attach.h"
 #include "common/buf.h"
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
 #include "frontend/lib/command/input.h"
@@ -39,6 +40,8 @@ put_step(const struct cli *cli, struct table *t, const PGresult *res, int row,
 {
 	const char	*status = db_text(res, row, "status");
 	const char	*estimated = db_text(res, row, "estimated");
+	const char	*vendor = db_text(res, row, "vendor");
+	const char	*model = db_text(res, row, "vendor_model");
 	char		 cost[80], percent[PERCENT_MAX];
 
 	tasks_cost(res, row, cost, sizeof(cost));
@@ -47,7 +50,7 @@ put_step(const struct cli *cli, struct table *t, const PGresult *res, int row,
 	table_cellf(t, COLOUR_NONE, "#%s", db_text(res, row, "id"));
 	table_cell(t, COLOUR_NONE, folder_label(cli, db_text(res, row,
 	    "kind")));
-	table_cell(t, words_status_colour(status), words_task_status(res, row));
+	table_cell(t, words_task_colour(res, row), words_task_status(res, row));
 	table_cell(t, COLOUR_NONE, cost);
 	if (has_estimates) {
 		table_money(t, COLOUR_NONE, estimated, db_text(res, row,
@@ -55,6 +58,9 @@ put_step(const struct cli *cli, struct table *t, const PGresult *res, int row,
 		table_cell(t, COLOUR_NONE, comparison_percent(db_text(res, row,
 		    "difference"), percent));
 	}
+	table_cellf(t, COLOUR_NONE, "%s%s%s", text_or_empty(vendor),
+	    text_if(vendor != NULL && model != NULL, ", "),
+	    text_or_empty(model));
 	table_cell(t, COLOUR_NONE, db_text(res, row, "after_text"));
 	if (db_bool(res, row, "is_replaced"))
 		table_cell(t, COLOUR_DIM, "replaced by a later call");
@@ -64,7 +70,19 @@ put_step(const struct cli *cli, struct table *t, const PGresult *res, int row,
 		table_cell(t, COLOUR_DIM, db_text(res, row, "why"));
 }
 
-/* A fallback has the outcome of its pair, so its first step gets no line. */
+/* The table may have cut the reason short. */
+static void
+put_fell_back(const struct cli *cli, const PGresult *res, int row)
+{
+	SCOPED_TEXT char *text = mem_printf("step %s fell back to %s, #%s: %s",
+	    db_text(res, row, "step"), db_text(res, row, "fallback"),
+	    db_text(res, row, "fell_back_to"),
+	    text_or_empty(db_text(res, row, "why")));
+
+	term_wrap(cli, stdout, "  note  ", "        ", text);
+}
+
+/* A fallback has the outcome of its pair. */
 static void
 put_pair_end(const PGresult *res, int row)
 {
@@ -105,6 +123,8 @@ put_ends(const struct cli *cli, const PGresult *res)
 		if (strcmp(status, "OUTCOME_UNKNOWN") == 0)
 			(void)printf("  next  a person decides about #%s: "
 			    "`payonce show %s`\n", id, id);
+		else if (db_text(res, i, "fell_back_to") != NULL)
+			put_fell_back(cli, res, i);
 		else if (db_text(res, i, "fallback") != NULL ||
 		    db_text(res, i, "fallback_for") != NULL)
 			put_pair_end(res, i);
@@ -148,6 +168,7 @@ show_text(struct cli *cli, const char *job, const PGresult *res,
 		table_column(t, "ESTIMATED", COLUMN_RIGHT);
 		table_column(t, "DIFF", COLUMN_RIGHT);
 	}
+	table_column(t, "BY", COLUMN_SHRINK);
 	table_column(t, "AFTER", COLUMN_SHRINK);
 	table_column(t, "WHY", COLUMN_SHRINK);
 	for (i = 0; i < PQntuples(res); i++)
@@ -211,7 +232,12 @@ job_quote(struct cli *cli, const char *job)
 
 	if (quote_tasks(cli, &q, "WITH n AS (SELECT *, false AS is_half "
 	    "FROM payonce.generation_task "
-	    "WHERE job_id = $1 AND created_at = now())", 1, &job) != 0)
+	    "WHERE job_id = $1 AND created_at = now() "
+	    "AND fallback_for IS NULL)", 1, &job) != 0)
+		return EXIT_CODE_FAILED;
+	if (quote_fallbacks(cli, &q, "SELECT FROM payonce.generation_task "
+	    "WHERE job_id = $1 AND created_at = now() AND fallback_for IS NOT "
+	    "NULL", job) != 0)
 		return EXIT_CODE_FAILED;
 	if (cli->is_json) {
 		quote_print_json(&q);

@@ -77,7 +77,7 @@ list_row(const struct cli *cli, struct table *t, const PGresult *res, int row)
 	table_cell(t, COLOUR_BOLD, db_text(res, row, "id"));
 	table_cell(t, COLOUR_NONE, folder_label(cli, db_text(res, row,
 	    "kind")));
-	table_cell(t, words_status_colour(status), words_task_status(res, row));
+	table_cell(t, words_task_colour(res, row), words_task_status(res, row));
 	table_cell(t, COLOUR_NONE, ago);
 	table_cell(t, COLOUR_NONE, money);
 	table_cell(t, COLOUR_NONE, db_text(res, row, "model"));

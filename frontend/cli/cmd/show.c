@@ -5,8 +5,10 @@
  */
 #include <string.h>
 
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
+#include "common/scope.h"
 #include "frontend/cli/cmd/cmd.h"
 #include "frontend/lib/report/comparison.h"
 #include "frontend/lib/report/paths.h"
@@ -99,6 +101,24 @@ fact_shared(const struct cli *cli, const char *list)
 	fact(cli, "shared", text);
 }
 
+static void
+fact_pair(const struct cli *cli, const PGresult *res)
+{
+	const char *status = db_text(res, 0, "fallback_status");
+
+	fact(cli, "instead of", db_text(res, 0, "fallback_for"));
+	if (status == NULL)
+		return;
+
+	const bool has_fallen_back = db_text(res, 0, "fell_back_to") != NULL;
+	SCOPED_TEXT char *text = mem_printf("step %s, task %s%s%s",
+	    db_text(res, 0, "fallback"), db_text(res, 0, "fallback_id"),
+	    text_if(has_fallen_back, ", "),
+	    text_if(has_fallen_back, words_fallback(status)));
+
+	fact(cli, "fallback", text);
+}
+
 /* A string there says why a step's input could not be made: see detail. */
 static bool
 is_object(const char *json)
@@ -109,9 +129,9 @@ is_object(const char *json)
 static void
 head(struct cli *cli, const PGresult *res)
 {
-	const char	*status = db_text(res, 0, "status");
-	const char	*model = db_text(res, 0, "model");
-	const char	*provider = db_text(res, 0, "provider");
+	const enum colour colour = words_task_colour(res, 0);
+	const char	*model = db_text(res, 0, "vendor_model");
+	const char	*provider = db_text(res, 0, "vendor");
 	char		 ago[32], text[256], rows[ROWS_TEXT];
 	char		 again[AGAIN_TEXT];
 
@@ -122,9 +142,8 @@ head(struct cli *cli, const PGresult *res)
 	    folder_label(cli, db_text(res, 0, "kind")),
 	    provider != NULL ? " by " : "", provider != NULL ? provider : "",
 	    model != NULL ? ", " : "", model != NULL ? model : "",
-	    colour_on(cli, words_status_colour(status)),
-	    words_task_status(res, 0), colour_off(cli, words_status_colour(
-	    status)));
+	    colour_on(cli, colour), words_task_status(res, 0),
+	    colour_off(cli, colour));
 	(void)snprintf(text, sizeof(text), "%s, %s", ago,
 	    db_text(res, 0, "created_text"));
 	fact(cli, "created", text);
@@ -132,6 +151,7 @@ head(struct cli *cli, const PGresult *res)
 	words_batch_rows(res, 0, rows);
 	fact(cli, "carries", rows);
 	fact(cli, "step", db_text(res, 0, "step"));
+	fact_pair(cli, res);
 	fact(cli, "dedupe key", db_text(res, 0, "dedupe_key"));
 	fact(cli, "after", db_text(res, 0, "parents_text"));
 	fact(cli, "input", db_text(res, 0, "input"));
@@ -311,6 +331,7 @@ show_text(struct cli *cli, const PGresult *res, const PGresult *past,
 	const char	*reason = db_text(res, 0, "reason");
 	const char	*words = words_reason(status, reason);
 	bool		 is_parked = strcmp(status, "OUTCOME_UNKNOWN") == 0;
+	SCOPED_TEXT char *program = advice_command(cli);
 	int		 rc;
 
 	head(cli, res);
@@ -338,6 +359,10 @@ show_text(struct cli *cli, const PGresult *res, const PGresult *past,
 	} else if (db_text(res, 0, "retried_as") != NULL) {
 		(void)printf("\nretried as task %s\n", db_text(res, 0,
 		    "retried_as"));
+	} else if (db_text(res, 0, "fell_back_to") != NULL) {
+		(void)printf("\nits fallback %s: `%s show %s`\n",
+		    words_fallback(db_text(res, 0, "fallback_status")), program,
+		    db_text(res, 0, "fell_back_to"));
 	} else if (strcmp(status, "FAILED") == 0) {
 		(void)puts("\nnext:");
 		advice_print(cli, stdout, res, 0, "  ");

@@ -147,7 +147,7 @@ draw_row(const struct cli *cli, const struct watch *w, struct table *t,
 		table_cell(t, COLOUR_BOLD, db_text(res, row, "name"));
 	table_cell(t, COLOUR_NONE, folder_label(cli, db_text(res, row,
 	    "kind")));
-	table_cell(t, words_status_colour(status), words_task_status(res, row));
+	table_cell(t, words_task_colour(res, row), words_task_status(res, row));
 	table_cell(t, COLOUR_DIM, span);
 	bar_cell(cli, w, t, res, row);
 	table_cell(t, COLOUR_NONE, cost);

@@ -30,7 +30,9 @@ static const char	blocked_sql[] =
     "job_id = $1 AND status = 'OUTCOME_UNKNOWN' UNION SELECT t.id, t.status "
     "FROM b JOIN payonce.task_dep d ON d.parent = b.id JOIN "
     "payonce.generation_task t ON t.id = d.child WHERE t.status = 'WAITING' "
-    "AND t.job_id = $1) SELECT FROM b WHERE status = 'WAITING'";
+    "AND t.job_id = $1) SELECT FROM b WHERE status = 'WAITING' AND (SELECT "
+    "payonce.is_counted_step(t) FROM payonce.generation_task t WHERE t.id = "
+    "b.id)";
 
 const char *
 progress_bottleneck(int64_t n)

@@ -71,6 +71,9 @@ size_t	 watch_summary(struct cli *, const char *job, const struct progress *);
 /* Adds the quote for the tasks of "WITH n AS (...)"; see quote_sums.sql. */
 int	 quote_tasks(struct cli *, struct quote *, const char *with,
 	    int nparams, const char *const *params);
+/* Adds a task without a price for each row of sql: a pair is billed once. */
+int	 quote_fallbacks(struct cli *, struct quote *, const char *sql,
+	    const char *param);
 /* Adds the result of a query with the columns of quote_sums.sql. */
 int	 quote_add(struct cli *, struct quote *, const char *sql, int nparams,
 	    const char *const *params);

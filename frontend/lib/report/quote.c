@@ -85,6 +85,18 @@ quote_tasks(struct cli *cli, struct quote *q, const char *with, int nparams,
 	return quote_add(cli, q, sql, nparams + 1, all);
 }
 
+int
+quote_fallbacks(struct cli *cli, struct quote *q, const char *sql,
+    const char *param)
+{
+	const int64_t count = db_count(cli, sql, 1, &param);
+
+	if (count < 0)
+		return EXIT_CODE_FAILED;
+	q->tasks += count;
+	return 0;
+}
+
 void
 quote_merge(struct quote *q, const struct quote *more)
 {
@@ -192,11 +204,15 @@ quote_retry(struct cli *cli, const char *ids, struct retry_plan *ret)
 	ids = PQntuples(ret->tasks) > 0 ? db_text(ret->tasks, 0, "ids") : "{}";
 	if (describe_spent(cli, ids, ret->spent) != 0)
 		return EXIT_CODE_FAILED;
+	if (quote_fallbacks(cli, &ret->quote, "SELECT FROM payonce."
+	    "generation_task WHERE id = ANY ($1::bigint[]) AND fallback_for IS "
+	    "NOT NULL", ids) != 0)
+		return EXIT_CODE_FAILED;
 	/* A retry is a new row, so it does not keep an earlier price. */
 	return quote_tasks(cli, &ret->quote, "WITH n AS (SELECT t.kind, "
 	    "payonce.next_model(t) AS model, t.input, t.job_id, "
 	    "payonce.wants_half_price(t) AND b.keeps_half_price IS NOT TRUE AS "
 	    "is_half FROM payonce.generation_task t LEFT JOIN "
 	    "payonce.batch_task b ON b.task_id = t.id WHERE t.id = ANY "
-	    "($1::bigint[]))", 1, &ids);
+	    "($1::bigint[]) AND t.fallback_for IS NULL)", 1, &ids);
 }

@@ -56,8 +56,11 @@ void	 words_span(int64_t seconds, char *ret, size_t cap);
 void	 words_ago(int64_t seconds, char *ret, size_t cap);
 /* words_status() is the person's word for a status ("parked"). */
 const char	*words_status(const char *status);
-/* The same for a task's row, in which an unneeded fallback is no cancel. */
+/* The same for a task's row.  A pair's unused task is no cancel or failure. */
 const char	*words_task_status(const PGresult *, int row);
+enum colour	 words_task_colour(const PGresult *, int row);
+/* What has become of a fallback with this status: "has delivered". */
+const char	*words_fallback(const char *status);
 enum colour	 words_status_colour(const char *status);
 /* words_status_parse() is the database's word, or NULL. */
 const char	*words_status_parse(const char *word);

@@ -108,6 +108,9 @@ tasks_what(const PGresult *res, int row)
 	if (db_text(res, row, "retried_as") != NULL)
 		return mem_printf("retried as #%s", db_text(res, row,
 		    "retried_as"));
+	if (db_optional(res, row, "fell_back_to") != NULL)
+		return mem_printf("fell back to #%s: %s", db_text(res, row,
+		    "fell_back_to"), text_or_empty(text_or(detail, reason)));
 	if (is_pending && due > 0) {
 		char when[32];
 

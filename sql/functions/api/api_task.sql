@@ -68,7 +68,14 @@ DECLARE
 	v_cause		text;
 	v_requeue_at	timestamptz;
 	v_left_s	int;
+	v_provider	text := t.provider;
+	v_model		text := t.model;
+	v_fell_back_to	bigint;
 BEGIN
+	-- A step that expires is never claimed.  Other orders are spared this look-up.
+	IF t.step IS NOT NULL AND t.provider IS NULL THEN
+		SELECT v.vendor, v.vendor_model INTO v_provider, v_model FROM payonce.vendor_of(t) v;
+	END IF;
 	IF t.result IS NOT NULL AND t.finished_at IS NULL THEN
 		t.result := CASE WHEN NOT payonce.has_wrong_parent(t.id) THEN t.result END;
 	END IF;
@@ -85,6 +92,7 @@ BEGIN
 	-- An application must recognize refused content also in a step that its job has left out.
 	ELSIF t.status IN ('FAILED', 'CANCELED') AND t.reason IS DISTINCT FROM 'not_needed' THEN
 		v_cause := payonce.failed_cause(t);
+		v_fell_back_to := payonce.fell_back_to(t);
 	END IF;
 	-- Orders and progress polls are about tasks without a result.
 	IF t.result IS NOT NULL THEN
@@ -112,11 +120,12 @@ BEGIN
 		END LOOP;
 	END IF;
 	RETURN jsonb_build_object('id', t.id, 'url', v_url, 'kind', t.kind,
-	    'model', t.model, 'status', t.status, 'reason', t.reason,
+	    'provider', v_provider, 'model', v_model, 'status', t.status, 'reason', t.reason,
 	    'detail', CASE WHEN t.detail IS NOT NULL THEN payonce.api_detail(c, t) END,
 	    'customer', t.customer, 'job_id', t.job_id,
 	    'step', t.step, 'progress', t.progress, 'retried_as', t.retried_as,
 	    'attempt', t.attempt, 'cause', v_cause, 'fallback_for', t.fallback_for,
+	    'fell_back_to', v_fell_back_to,
 	    'requeue_at', v_requeue_at, 'progress_note', t.progress_note,
 	    'explanation', v_explanation, 'left_s', v_left_s,
 	    'cost_estimated', t.cost_estimated, 'cost_actual', t.cost_actual,

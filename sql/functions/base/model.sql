@@ -97,3 +97,12 @@ BEGIN
 		'\\.|\[[!^]?\]?(?:\[:[a-z]+:\]|[^]])*\]|.', 'g')
 	    WITH ORDINALITY t(m, n));
 END $$;
+
+-- The provider and the model of a task.  Until a host claims it, they are those of its kind.  The
+-- planner inlines this function.
+CREATE OR REPLACE FUNCTION payonce.vendor_of(t payonce.generation_task)
+RETURNS TABLE (vendor text, vendor_model text) LANGUAGE sql STABLE AS $$
+	SELECT coalesce(t.provider, (SELECT k.provider FROM payonce.kind k WHERE k.kind = t.kind)),
+	    coalesce(t.model, (SELECT k.model FROM payonce.kind k
+		WHERE k.kind = t.kind AND t.provider IS NULL))
+$$;

@@ -10,25 +10,19 @@ LANGUAGE sql STABLE AS $$
 	    p_status::text)
 $$;
 
--- The status under which a row of job_task is counted and listed.
-CREATE OR REPLACE FUNCTION payonce.counted_status(p_status payonce.task_status,
-    p_effective_status payonce.task_status) RETURNS payonce.task_status
-LANGUAGE sql IMMUTABLE AS $$
-	SELECT CASE p_status WHEN 'CANCELED' THEN p_effective_status ELSE p_status END
-$$;
-
--- A page of a job, with one row more.  p_filter is a status, 'unusable' or NULL.
+-- A page of a job, with one row more.  p_filter is a status, 'unusable' or NULL.  The task of a
+-- pair that is not counted needs no attention, and fits no filter.
 CREATE OR REPLACE FUNCTION payonce.job_page(p_job bigint, p_page bigint, p_filter text)
 RETURNS TABLE (task_id bigint, name text, line int, rank int)
 LANGUAGE sql STABLE AS $$
 	SELECT t.task_id, t.name, t.line,
 	    CASE WHEN t.fault IS NOT NULL THEN 2
-		ELSE payonce.status_rank(payonce.counted_status(t.status, t.effective_status))
-		END AS rank
+		WHEN t.is_counted THEN payonce.status_rank(t.status)
+		ELSE payonce.status_rank('SUCCEEDED') END AS rank
 	  FROM payonce.job_task t
 	 WHERE t.job_id = p_job
-	   AND (p_filter IS NULL OR p_filter = CASE WHEN t.fault IS NULL
-		THEN payonce.counted_status(t.status, t.effective_status)::text ELSE 'unusable' END)
+	   AND (p_filter IS NULL OR p_filter = CASE WHEN t.fault IS NOT NULL THEN 'unusable'
+		WHEN t.is_counted THEN t.status::text END)
 	 ORDER BY rank, t.line, t.task_id
 	 LIMIT 61 OFFSET 60 * (p_page - 1)
 $$;

@@ -243,7 +243,7 @@ BEGIN
 END $$;
 
 -- The unsent tasks of a job, in groups of similar size.  A batch may have a million, so
--- one task of each group is quoted, and cost is the sum for the group.
+-- one task of each group is quoted, and cost is the sum for the group.  A pair counts once.
 CREATE OR REPLACE FUNCTION payonce.job_quote(p_job bigint)
 RETURNS TABLE (tasks bigint, cost numeric, currency text, input jsonb, basis jsonb)
 LANGUAGE plpgsql STABLE SECURITY DEFINER
@@ -256,7 +256,7 @@ BEGIN
 		  FROM payonce.generation_task t
 		 WHERE t.job_id = p_job AND t.finished_at IS NULL
 		   AND t.status IN ('WAITING', 'PENDING', 'RUNNING')
-		   AND t.submit_started_at IS NULL
+		   AND t.submit_started_at IS NULL AND payonce.is_counted_step(t)
 		 GROUP BY t.kind, t.model, round(4 * ln(pg_column_size(t.input)))),
 	b AS MATERIALIZED (
 		SELECT g.kind, g.model, payonce.quote_basis(g.kind, g.model, p_job) AS basis

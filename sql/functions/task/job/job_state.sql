@@ -151,11 +151,12 @@ BEGIN
 	RETURN QUERY SELECT * FROM payonce.cancel_together(v_ids);
 END $$;
 
--- The tasks that a job consists of now, without replaced and retried ones.
+-- The tasks that a job consists of now, without replaced and retried ones.  Of a step and its
+-- fallback, one is_counted.
 CREATE OR REPLACE VIEW payonce.job_task AS
 SELECT t.job_id, t.id AS task_id, t.status,
     nullif(concat_ws('/', b.name, t.step), '') AS name, b.line, b.fault,
-    b.detail, payonce.effective_status(t)
+    b.detail, payonce.effective_status(t), payonce.is_counted_step(t) AS is_counted
   FROM payonce.generation_task t
   LEFT JOIN payonce.batch_task b ON b.task_id = t.id
  WHERE t.job_id IS NOT NULL

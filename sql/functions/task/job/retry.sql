@@ -51,7 +51,12 @@ LANGUAGE plpgsql STABLE
     SET plan_cache_mode = force_generic_plan SET enable_seqscan = off
     SET enable_hashjoin = off SET enable_mergejoin = off
 AS $$
+DECLARE
+	v_fallback	payonce.generation_task;
 BEGIN
+	IF payonce.fell_back_to(t) IS NOT NULL THEN
+		v_fallback := payonce.fallback_of(t);
+	END IF;
 	RETURN CASE
 	    WHEN t.id IS NULL THEN 'there is no such task'
 	    WHEN payonce.is_carrier(t.provider) THEN
@@ -74,6 +79,10 @@ BEGIN
 		WHERE b.task_id = t.id)) AND NOT EXISTS (
 		SELECT FROM payonce.job_task j WHERE j.task_id = t.id) THEN
 		'it was changed or removed in a later version of its job'
+	    WHEN v_fallback.status = 'SUCCEEDED' THEN
+		format('its fallback, %s, has delivered', payonce.step_label(v_fallback))
+	    WHEN v_fallback.status NOT IN ('FAILED', 'CANCELED') THEN
+		format('its fallback, %s, has taken its place', payonce.step_label(v_fallback))
 	    WHEN t.is_optional AND payonce.is_left_out(t.id) THEN
 		'its job has gone on without it; order the job again with another "try" in this step'
 	    WHEN cardinality(p_parents) < t.parent_count OR EXISTS (
@@ -164,7 +173,8 @@ BEGIN
 				    ON c.id = d.child
 				 WHERE d.parent = r.id
 				   AND (c.reason IN ('parent_failed', 'taken_back')
-				    OR c.fallback_for = (SELECT p.step FROM payonce.generation_task p
+				    OR c.fallback_for IS NOT NULL AND c.id = (
+					SELECT (payonce.fallback_of(p)).id FROM payonce.generation_task p
 					WHERE p.id = r.id AND p.status IN ('FAILED', 'CANCELED'))
 				    -- It has failed unsent, for lack of an optional step.
 				    OR c.reason = 'bad_input' AND (SELECT p.is_optional AND p.status = 'FAILED'
