@@ -1,9 +1,11 @@
 """batch, retry, attachments and member order, judged by what the vendor receives."""
 
 import base64
+import html
 import json
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
@@ -46,6 +48,35 @@ class Batch(TestCase):
 
     def prompts(self):
         return {p.stem: request_of(p)["prompt"] for p in self.out.glob("*.png")}
+
+    def test_the_pages_command_is_whole_and_has_no_password(self):
+        rig.sql("CREATE ROLE other LOGIN IN ROLE payonce_app")
+        rig.write("takes.csv", "SKU,Product\nA,mug\nB,cup\n")
+        words = "batch", "image", "takes.csv", "--out", self.out.name, "--name", "SKU", "--prompt", "A {{Product}}"
+        variables = rig.environment | {"PATH": f"{os.path.dirname(rig.program)}:{os.environ['PATH']}"}
+        del variables["PAYONCE_CONF"]
+
+        def paste(command, status=0):
+            user = processes.ordinary("postgres")
+            shell = rig.spawn("sh", "-c", command, env=variables, user=user, stderr=subprocess.STDOUT)
+            said = shell.communicate(timeout=240)[0]
+            self.assertEqual(shell.returncode, status, said)
+            return said
+
+        for take, service in enumerate([(), ("-d", f"{rig.database} password='open sesame'")], 2):
+            rig.verb(*service, *words, "--yes")
+            page = (self.out / "index.html").read_text()
+            command = html.unescape(re.search('data-command="([^"]+)"', page)[1])
+            before = len(rig.bought)
+            for _ in range(2):
+                paste(f"{command} --take A={take} --yes")
+                self.assertEqual([json.loads(body)["prompt"] for body in rig.bought[before:]], ["A mug"])
+            self.assertNotIn("sesame", page + rig.sql("SELECT j FROM payonce.job j"))
+            self.assertEqual("PGPASSWORD" in page, bool(service))
+
+        self.assertIn("no command is stored", paste(command.replace("user=payonce", "user=other"), 2))
+        rig.verb("purge", "--task", rig.sql("SELECT max(id) FROM payonce.generation_task"))
+        self.assertIn("no command is stored", paste(command, 2))
 
     def test_every_saved_form_is_the_same_batch(self):
         files = [TEST_DIR / "saved" / name for name in ("german-1252.csv", "quoted.csv", "utf16.tsv", "utf8.csv")]

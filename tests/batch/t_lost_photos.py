@@ -6,6 +6,7 @@ import itertools
 import json
 import re
 import shutil
+import subprocess
 import unittest
 import urllib.parse
 import urllib.request
@@ -203,7 +204,7 @@ class Service(SiteCase):
                 self.assert_billed("ann", "ann", "bob")
 
     def console(self):
-        """Starts a console, and returns a function that gets a page or posts a form."""
+        """Starts a console.  Returns a function that gets a page or posts a form, and one that searches in Chromium."""
         host, address = self.site.host, f"127.0.0.1:{processes.free_port()}"
         shutil.copy(self.site.build / "payonce-console", self.site.top / "bin")
         self.value("GRANT payonce_reader, payonce_operator TO service")
@@ -221,10 +222,17 @@ class Service(SiteCase):
             with urllib.request.urlopen(urllib.request.Request(f"http://{address}{path}", body, login)) as page:
                 return page.read().decode()
 
-        return ask
+        def search():
+            script, profile = SOURCES / "tests/batch/search.mjs", self.site.top / "profile"
+            words = shutil.which("chromium"), profile, f"http://{address}/", login["Authorization"]
+            return subprocess.check_output(["node", script, *words], text=True, timeout=240)
+
+        return ask, search
 
     def test_the_console_searches_and_adopts(self):
-        ask = self.console()
+        if not (shutil.which("chromium") and shutil.which("node")):
+            self.skipTest("no browser")
+        ask, search = self.console()
         shop.is_listing = False
         found = self.order("replicate", "link", "bob", "lost")
         dropped = self.order("replicate", "link", "eve", "dropped")
@@ -233,13 +241,9 @@ class Service(SiteCase):
         self.assertIn('value="search"', page)
         token = re.search(r'name="token" value="(\w+)"', page)[1]
         form = {"token": token, "action": "search", "id": f"{found}.1 {dropped}.1"}
-        confirmation = ask("/confirm", form)
-        self.assertIn("Search and adopt", confirmation)
-        target = re.search(r'<form method="post" action="([^"]+)"', confirmation)[1]
-        outcome = ask(target, form | {"note": "lost"})
-        self.assertRegex(outcome, rf"(?s)1 task found and adopted.*1 left.*#{dropped}<")
+        self.assertRegex(search(), rf"(?s)1 task found and adopted.*1 left.*#{dropped}\b")
         self.assert_result(found, "bob")
-        self.assertIn("0 tasks found and adopted", ask(target, form | {"note": "lost"}))
+        self.assertIn("0 tasks found and adopted", ask("/decide", form | {"note": "lost"}))
         status = self.value(f"SELECT status FROM payonce.generation_task WHERE id = {dropped}")
         self.assertEqual(status, "OUTCOME_UNKNOWN")
         self.assert_billed("bob")

@@ -161,6 +161,7 @@ people_scripts = \
 	tests/integration/cli/t_console_layout.sh \
 	tests/integration/cli/t_undo.sh \
 	tests/integration/cli/t_pages.sh \
+	tests/integration/cli/t_support.sh \
 	tests/integration/cli/t_init.sh \
 	tests/integration/cli/t_minio.sh \
 	tests/integration/cli/t_parked.sh \
@@ -188,6 +189,7 @@ text_scripts = tests/integration/t_cases.sh tests/integration/t_manual.py \
 TESTS += $(text_scripts)
 EXTRA_DIST += $(people_scripts) $(text_scripts) SECURITY.md \
 	tests/integration/cli/findings.mjs tests/integration/cli/unadopt.mjs \
+	tests/integration/cli/stale.mjs tests/integration/cli/support.mjs \
 	tests/integration/cli/glance.mjs tests/integration/cli/slips.mjs \
 	tests/integration/cli/decisions.mjs tests/integration/cli/operator.mjs \
 	tests/integration/cli/pages.mjs \

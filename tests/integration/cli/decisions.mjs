@@ -121,7 +121,7 @@ async function cancels() {
 	sql(`SELECT payonce.resolve(${parked}, 'requeue', 'bob', 'wanted', force => true)`);
 	await reaches(parked, "OUTCOME_UNKNOWN", 2);
 	await page.click("[value=cancel]");
-	assert.match(await text(), /no longer at the attempt that was shown.*0 tasks canceled/s);
+	assert.match(await text(), /bob already sent it again.*Nothing was done/s);
 	assert.equal(sql(`SELECT unwanted FROM payonce.parked WHERE id = ${parked}`), "");
 
 	const later = order({ prompt: "later" }, ", run_at => '2100-01-01'");

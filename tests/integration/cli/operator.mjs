@@ -36,8 +36,8 @@ export const reaches = (task, status, attempt = 1) => until(`task ${task} is ${s
     `SELECT status || '.' || attempt FROM payonce.generation_task WHERE id = ${task}`) === `${status}.${attempt}`);
 
 // Each request of this task is billed, and gets no response.
-export async function park(prompt, customer, more = "") {
-	const task = order({ prompt, mock: { submit: "drop_after_read" } }, `, customer => $$${customer}$$${more}`);
+export async function park(prompt, customer, more = "", mock = {}) {
+	const task = order({ prompt, mock: { ...mock, submit: "drop_after_read" } }, `, customer => $$${customer}$$${more}`);
 	await reaches(task, "OUTCOME_UNKNOWN");
 	return task;
 }
@@ -59,6 +59,11 @@ export async function fill(name, value) {
 	await page.ask(`document.querySelector('[name="${name}"]').select()`);
 	await page.ask(`document.querySelector('[name="${name}"]').focus()`);
 	await page.type(value);
+}
+
+// The field's name has the task's attempt, and its last change if it has had one.
+export async function fillId(task, id) {
+	await fill(await page.ask(`document.querySelector('[name^="found-${task}."]').name`), id);
 }
 
 export async function picture(name) {

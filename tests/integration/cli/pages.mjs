@@ -184,8 +184,8 @@ async function stepsAndFiles() {
 	const job = enqueue(steps, "optional");
 	await visit(`/job/${job}`);
 	await sees(/^succeeded/, ".card");
-	assert.match(await text(".card"), /2\s+failed, not required/);
-	for (const pattern of [/extra\s+failed[^\n]*\s+optional/, /first\s+failed[^\n]*\s+fell back to second/, /fallback for first/, /file 4 of 4/])
+	assert.match(await text(".card"), /1\s+failed, not required/);
+	for (const pattern of [/extra\s+failed[^\n]*\s+fal, \S+\s+optional/, /first\s+fell back.*Its fallback, second, has delivered/s, /fallback for first/, /file 4 of 4/])
 		assert.match(await text(".grid"), pattern);
 	assert.deepEqual([await count(".grid img"), await count(".grid [download]")], [4, 6]);
 	assert.equal(await count("button[value=retry], .grid input"), 0);

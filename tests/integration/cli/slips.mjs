@@ -1,6 +1,6 @@
 // slips.mjs - an operator mistypes amounts and ids, and undoes that; see t_undo.sh.
 import assert from "node:assert/strict";
-import { bills, enter, fill, order, page, park, payonce, picture, reaches, reload, requestOf, sees, sql, text, until, visit }
+import { bills, enter, fill, fillId, order, page, park, payonce, picture, reaches, reload, requestOf, sees, sql, text, until, visit }
     from "./operator.mjs";
 
 const column = (task, name) => sql(`SELECT ${name} FROM payonce.generation_task WHERE id = ${task}`);
@@ -14,7 +14,7 @@ async function open(task, action) {
 
 async function adopt(task, id) {
 	await visit(`/?task=${task}`);
-	await fill(`found-${task}.1`, id);
+	await fillId(task, id);
 	await page.click("button[value=found]");
 	await fill("note", "found it");
 	await enter();
@@ -154,7 +154,7 @@ async function severalAmounts(task) {
 	    FROM payonce.attempt_cost WHERE task_id = ${task}`);
 	await visit("/money");
 	for (const attempt of [1, 3])
-		await page.click(`[name=id][value="${task}.${attempt}"]`, false);
+		await page.click(`[name=id][value^="${task}.${attempt}"]`, false);
 	await picture("unbilled");
 	await page.click("button[value=correct]");
 	assert.match(await text(), /Attempt 1 of #\d+ has \$0\.03 in the books\s+Attempt 3 of/);

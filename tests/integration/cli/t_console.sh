@@ -132,8 +132,8 @@ sql "INSERT INTO payonce.spend_day (day, kind, customer, attempts, billed,
 	unpriced, spent, estimated) SELECT now() AT TIME ZONE 'UTC', 'old',
 	'c' || n, 1, 1, 0, n, 0 FROM generate_series(1, 60) n"
 get /money -u "$ann"
-has '<td>c60</td>'
-lacks '<td>c10</td>'
+has '<td><a href="/find?customer=c60">c60</a></td>'
+lacks '>c10<'
 has 'the 50 largest'
 sql "INSERT INTO payonce.spend_day (day, kind, customer, attempts, billed,
 	unpriced, spent, estimated) VALUES ('2024-02-29', 'old', '=A1', 1, 1, 0,
@@ -141,7 +141,7 @@ sql "INSERT INTO payonce.spend_day (day, kind, customer, attempts, billed,
 get '/money?month=2024-02' -u "$ann"
 has '7.13</b><span>in this period'
 has '8.00</text>'
-lacks '<td>c60</td>'
+lacks '>c60<'
 get '/money.csv?month=2024-02' -u "$ann"
 has "'=A1"
 has '7.12545'
@@ -254,7 +254,7 @@ gets 200 /decide -u "$ann" -d "action=failed&id=4.1&token=$token"
 has 'give a reason'
 gets 400 /decide -u "$ann" -d "action=nothing&note=x&id=4.1&token=$token"
 # nor is one that names no attempt, or another
-for task in 4 4. .1 4.x 4.1.1 4.1,5.1 4.99999999999 "$(printf '%060d.1' 4)"; do
+for task in 4 4. .1 4.x 4.1.1 4.1- 4.1-0 4.1-x 4.1-2-3 4-1 4.1,5.1 4.99999999999 "$(printf '%060d.1' 4)"; do
 	gets 400 /decide -u "$ann" -d "action=failed&note=x&id=$task&token=$token"
 	gets 400 /tasks -u "$ann" \
 		-d "action=cancel&confirmed=yes&id=$task&token=$token"
@@ -262,7 +262,7 @@ done
 gets 200 /decide -u "$ann" -d "action=failed&note=x&id=4.2&token=$token"
 has 'the decision is about attempt 2 of task 4, which is now at attempt 1'
 gets 200 /tasks -u "$ann" -d "action=retry&confirmed=yes&id=3.2&token=$token"
-has '0 tasks ordered again; 1 refused'
+has 'Nothing was done; 1 refused'
 is 'the tasks that still wait' "$(parked)" 27
 
 # the host that has sent them may know, once it is back
@@ -308,7 +308,8 @@ gets 200 /kind -u "$ann" -d "action=hold&kind=image&note=why&token=$token"
 gets 200 / -u "$ann"
 has 'image is held'
 has 'Held by ann: why'
-gets 200 /kind -u "$ann" -d "action=release&kind=image&token=$token"
+hold=$(sed -n 's/.*name="hold" value="\([^"]*\)".*/\1/p' "$top/page")
+gets 200 /kind -u "$ann" -d "action=release&kind=image&hold=$hold&token=$token"
 is 'the held kinds' "$(sql 'SELECT count(*) FROM payonce.kind_hold')" 0
 gets 400 /kind -u "$ann" -d "action=hold&kind=image&token=$token"
 

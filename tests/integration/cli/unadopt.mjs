@@ -1,12 +1,12 @@
 // unadopt.mjs - an operator enters a neighboring task's id, and takes it back; see t_undo.sh.
 import assert from "node:assert/strict";
-import { bills, charges, enter, fill, page, park, picture, reaches, requestOf, sql, text, visit } from "./operator.mjs";
+import { bills, charges, enter, fill, fillId, page, park, picture, reaches, requestOf, sql, text, visit } from "./operator.mjs";
 
 const column = (task, name) => sql(`SELECT ${name} FROM payonce.generation_task WHERE id = ${task}`);
 
 async function adopt(task, id, confirmation) {
 	await visit(`/?task=${task}`);
-	await fill(`found-${task}.1`, id);
+	await fillId(task, id);
 	await page.click("button[value=found]");
 	assert.match(await text(), confirmation);
 	await picture("adoption");

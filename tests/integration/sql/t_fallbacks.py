@@ -189,7 +189,59 @@ class Fallback(Case):
         write(mux, "done", result="{}")
         self.assertEqual(status(job), "SUCCEEDED")
         self.assertIn("step spare has run in place of step picture", payonce("show", "--job", job).stdout)
-        self.assertIn("gone on without it", api("retryTask", tasks(job)["picture"]["id"], key=None)["message"])
+        self.assertIn("has delivered", api("retryTask", tasks(job)["picture"]["id"], key=None)["message"])
+
+    def test_a_step_that_fell_back_names_its_vendor_its_reason_and_its_fallback(self):
+        job = order()
+        self.assertEqual([task["fell_back_to"] for task in tasks(job).values()], [None] * 3)
+        expire()
+        self.assertIn("has taken its place", api("retryTask", tasks(job)["picture"]["id"], key=None)["message"])
+        work()
+        picture, spare = tasks(job)["picture"], tasks(job)["spare"]
+        self.assertEqual((picture["provider"], picture["model"], picture["fell_back_to"]), ("p", "m", spare["id"]))
+        shown = " ".join(payonce("show", picture["id"]).stdout.split())
+        self.assertIn("clip by p, m fell back", shown)
+        self.assertIn(f"fallback step spare, task {spare['id']}, has delivered", shown)
+        self.assertIn(picture["detail"], shown)
+        self.assertNotRegex(shown, "retry|again")
+        shown = " ".join(payonce("show", "--job", job).stdout.split())
+        self.assertIn(f"step picture fell back to spare, #{spare['id']}: {picture['detail']}", shown)
+        self.assertRegex(shown, r"picture #\d+ clip fell back p, m")
+
+    def test_exactly_one_task_of_a_pair_counts(self):
+        def refuse():
+            write(send(), "reject", reason="http_422")
+
+        for name, actions, counted in [
+            ("waiting", [], "picture"),
+            ("unneeded", [work], "picture"),
+            ("refused", [refuse], "picture"),
+            ("parked", [park], "picture"),
+            ("canceled", [lambda: api("cancelJob", job)], "picture"),
+            ("expired", [expire], "spare"),
+            ("delivered", [expire, work], "spare"),
+            ("both have failed", [expire, refuse], "spare"),
+            ("retried", [expire, refuse, lambda: api("retryJob", job)], "picture"),
+        ]:
+            with self.subTest(name):
+                lose()
+                job = order()
+                for action in actions:
+                    action()
+                rows = db.rows("SELECT name FROM payonce.job_task WHERE job_id = %s AND is_counted", job)
+                self.assertCountEqual([row["name"] for row in rows], [counted, "film"])
+                self.assertEqual(tasks(job)["picture"]["fell_back_to"] is not None, counted == "spare")
+
+    def test_a_pair_has_one_price(self):
+        path = testcase.scratch() / "pair.json"
+        path.write_text(json.dumps(pair()))
+        self.assertIn("3 tasks, about $2.00", payonce("job", path, "--dry-run").stdout)
+        job = order()
+        self.assertIn("$2.00 to come", payonce("show", "--job", job).stdout)
+        expire()
+        self.assertIn("$2.00 to come", payonce("show", "--job", job).stdout)
+        write(send(), "fail", **FREE)
+        self.assertIn("3 tasks, about $2.00", payonce("retry", "--job", job, "--dry-run").stdout)
 
     def test_it_runs_only_after_a_free_failure_that_is_not_the_inputs(self):
         for op, failure, runs in [
