@@ -15,6 +15,8 @@ struct ceiling_burst {
 	uint64_t	 refused;
 	uint64_t	 end;		/* the latest turn at that time */
 	double		 rate;		/* per second before it; 0: not known */
+	double		 accepted;	/* from which that is measured */
+	int64_t		 span_ms;
 	bool		 is_confirmed;	/* by the measurement before */
 	unsigned int	 misses;	/* measurements that disagreed */
 };

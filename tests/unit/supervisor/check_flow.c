@@ -53,6 +53,9 @@ static const struct scenario {
 	    .least_per_s = 2.7 },
 	{ "no headers at 256", 25, 5, .concurrency = 256, .least_per_s = 22 },
 	{ "ten a minute", 1.0 / 6, 60, .seconds = 3000, .least_per_s = 0.15 },
+	{ "three a minute", 0.05, 60, .seconds = 6000, .least_per_s = 0.045,
+	    .most_refused = 0.12 },
+	{ "six a minute", 0.1, 10, .seconds = 6000, .least_per_s = 0.08 },
 	{ "no limit", .least_per_s = 120 },
 	{ "random refusals", .concurrency = 256, .throttles = 0.01,
 	    .seconds = 300, .least_per_s = 50 },
@@ -230,6 +233,38 @@ START_TEST(the_vendors_limit_is_found)
 }
 END_TEST
 
+/*
+ * A shop orders twice a second, and for 90 s the vendor refuses all requests,
+ * or those of every other period.  Expired steps waste some of the turns.
+ */
+START_TEST(a_spell_of_refusals_does_not_pass_for_a_low_limit)
+{
+	static const int	 periods_ms[] = { 90000, 2000, 5000, 20000 };
+	const int		 period_ms = periods_ms[_i % 4];
+	unsigned short		 random[3] = { (unsigned short)_i, 7, 7 };
+	struct pace		 pace = {};
+	int64_t			 next = 0, first = -1;
+	int			 sent = 0;
+
+	for (int64_t now = 0; now < 150000; now += STEP_MS) {
+		if (now < next || pace_take(&pace, at(now)) != 0)
+			continue;
+		next = now + 500;
+		if (now < 90000 && erand48(random) < 0.3)
+			continue;
+		if (now < 90000 && now / period_ms % 2 == 0) {
+			pace_note_refusal(&pace, pace.turns, at(now));
+			next = now + 1000 + nrand48(random) % 2000;
+		} else if (now >= 90000 && first < 0)
+			first = now;
+		sent += now >= 120000;
+	}
+	ck_assert_msg(first >= 0 && first <= 100000 && sent >= 50,
+	    "period %d ms: back at %lld ms, and %d of 60 sent later", period_ms,
+	    (long long)first, sent);
+}
+END_TEST
+
 START_TEST(a_dearer_row_counts_before_its_bill)
 {
 	struct window		 w = { .doublings = 3 };
@@ -327,6 +362,8 @@ main(void)
 
 	tcase_add_loop_test(tc, the_vendors_limit_is_found, 0,
 	    sizeof(scenarios) / sizeof(scenarios[0]));
+	tcase_add_loop_test(tc,
+	    a_spell_of_refusals_does_not_pass_for_a_low_limit, 0, 40);
 	tcase_add_test(tc, a_dearer_row_counts_before_its_bill);
 	tcase_add_test(tc, large_rows_limit_the_window);
 	tcase_add_test(tc, large_rows_limit_the_first_eight);
