@@ -266,6 +266,7 @@ struct mock {
 	char		 key[256];	/* "": none needed */
 	int64_t		 latency_ms;
 	enum outage	 outage;
+	int64_t		 down_percent;	/* of the requests */
 	char		 down_vendor[72];	/* "": the outage is of all */
 	uint16_t	 port;
 	struct stats	 stats;

@@ -223,6 +223,7 @@ admin_outage(struct conn *conn, const char *word)
 	};
 	const size_t len = strcspn(word, "/");
 	const char *vendor = "";
+	int64_t percent = 100;
 	size_t i;
 
 	for (i = 0; i < sizeof(words) / sizeof(words[0]); i++)
@@ -244,6 +245,14 @@ admin_outage(struct conn *conn, const char *word)
 		    "so give one vendor 503 or hang");
 		return;
 	}
+	if (http_query_i64(&conn->req, "percent", &percent) == -1 ||
+	    percent < 0 || percent > 100 ||
+	    (percent < 100 && i == OUTAGE_REFUSE)) {
+		answer_error(conn, 400, "outage: percent is a number from 0 to "
+		    "100, for 503 or hang");
+		return;
+	}
+	mock.down_percent = percent;
 	(void)strlcpy(mock.down_vendor, vendor, sizeof(mock.down_vendor));
 	mock.outage = (enum outage)i;
 	if (listen_set_refusing(mock.outage == OUTAGE_REFUSE) != 0) {

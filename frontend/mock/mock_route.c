@@ -5,6 +5,7 @@
  * the key is right and whether an outage eats it.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/text.h"
@@ -42,6 +43,8 @@ route_is_allowed(const struct conn *conn)
 static bool
 route_is_down(const struct conn *conn)
 {
+	if (arc4random_uniform(100) >= mock.down_percent)
+		return false;
 	if (mock.down_vendor[0] == '\0')
 		return true;
 	if (conn->req.provider[0] == '\0' || route_is_under(conn, "/files/"))

@@ -255,6 +255,15 @@ START_TEST(goes_out_and_comes_back)
 	mock_call(&m, "GET", "/files/x/0.png", NULL, NULL, &answer);
 	ck_assert_int_eq(answer.status, 503);
 	mock_answer_done(&answer);
+	mock_set(&m, "outage/503?percent=50");
+	int failures = 0;
+
+	for (i = 0; i < 40; i++) {
+		mock_call(&m, "GET", "/files/x/0.png", NULL, NULL, &answer);
+		failures += answer.status == 503;
+		mock_answer_done(&answer);
+	}
+	ck_assert(failures > 0 && failures < 40);
 	mock_set(&m, "outage/hang");
 	fd = mock_connect(&m, "127.0.0.1");
 	mock_send(fd, "POST /fal/a/b HTTP/1.1\r\nHost: a\r\n"
