@@ -28,6 +28,20 @@ static const struct {
 	    /* The same errors in a stream, before any output. */
 	    "200 /error/type=overloaded_error", "200 /error/type=api_error",
 	    "200 /error/type=rate_limit_error" } },
+	{ "anthropic", "submit.busy_if", false, {
+	    "200 /error/type=overloaded_error", "200 /error/type=api_error" } },
+	{ "anthropic", "submit.no_model_if", false, {
+	    "404 /error/type=not_found_error /error/message~\"model:\"" } },
+	{ "google", "submit.busy_if", false, {
+	    "429 /error/message~overloaded",
+	    "429 /error/message~\"no capacity\"" } },
+	{ "google", "submit.no_model_if", false, {
+	    "404 /error/status=NOT_FOUND /error/message~models/" } },
+	{ "openai", "submit.busy_if", false, {
+	    "429 /error/message~overloaded" } },
+	{ "openai", "submit.no_model_if", false, {
+	    "400 /error/code=model_not_found",
+	    "404 /error/code=model_not_found" } },
 	{ "google", "submit.account_if", false, {
 	    "400 /error/details/*/reason=API_KEY_INVALID",
 	    "400 /error/status=FAILED_PRECONDITION",

@@ -176,14 +176,19 @@ answer_message(const struct answer *answer)
 }
 
 int
-view_refusal(const struct view *view, char **ret)
+view_refusal(const struct provider *p, const struct view *view, char **ret)
 {
 	const struct answer *a = view->answer;
+	struct rule rule = {};
 	struct buf b;
-	int rc = 0;
+	int rc = predicates_any(&p->submit_rules.no_model, view,
+	    "submit.no_model_if", &rule);
 
+	if (rc != 0)
+		return rc;
 	buf_init(&b, REFUSAL_MAX);
-	rc = buf_printf(&b, "{\"http_status\":%d,\"error\":", a->status);
+	rc = buf_printf(&b, "{\"http_status\":%d,%s\"error\":", a->status,
+	    rule.key != NULL ? "\"cause\":\"model\"," : "");
 	if (rc == 0 && view->body.at != NULL &&
 	    view->body.len < REFUSAL_MAX / 2)
 		rc = buf_put(&b, view->body.at, view->body.len);

@@ -186,6 +186,8 @@ const struct provider_key provider_keys[] = {
 	KEY("submit.overloaded_if", predicates, submit_rules.overloaded),
 	KEY("submit.throttled_if", predicates,
 	    submit_rules.preds[SUBMIT_THROTTLED]),
+	KEY("submit.busy_if", predicates, submit_rules.busy),
+	KEY("submit.no_model_if", predicates, submit_rules.no_model),
 	KEY("submit.maybe_billed", statuses, submit_rules.maybe_billed),
 	KEY("submit.rejected", statuses,
 	    submit_rules.statuses[SUBMIT_REJECTED]),

@@ -130,7 +130,7 @@ struct saved_urls {
 struct submit_rules {
 	struct predicates	 preds[SUBMIT_RULES];
 	struct words		 statuses[SUBMIT_RULES];
-	struct predicates	 overloaded;
+	struct predicates	 overloaded, busy, no_model;
 	struct words		 maybe_billed;
 	char			*refusals;	/* "usual"; NULL, "none" */
 	struct selectors	 id, trace, retry_after, error;
@@ -596,6 +596,9 @@ struct jtext	cost_root(const struct provider *, const struct view *);
  */
 int	 cost_is_stated(const struct provider *, const struct view *,
 	    bool is_stream, bool *ret);
+/* Finds whether a throttled response reports an overload. */
+int	 submit_read_overload(const struct provider *, const struct view *,
+	    struct submit_verdict *);
 /* Makes a refusal that states a bill final, and gives it that cost. */
 int	 submit_read_bill(const struct provider *, const struct view *,
 	    bool is_stream, struct submit_verdict *);
@@ -664,8 +667,11 @@ int	view_open(struct view *, const struct answer *, struct buf *clean);
 /* view_fault() is the reason for which there is no body. */
 const char	*view_fault(const struct view *);
 int	view_error(const struct selectors *, const struct view *, char **ret);
-/* view_refusal() is {"http_status": 400, "error": <the body>}. */
-int	view_refusal(const struct view *, char **ret);
+/*
+ * view_refusal() is {"http_status": 400, "error": <the body>}, with the member
+ * "cause": "model" where submit.no_model_if holds.
+ */
+int	view_refusal(const struct provider *, const struct view *, char **ret);
 int64_t	view_retry_after(const struct selectors *, const struct view *);
 /* answer_header() is a header's value or NULL. */
 const char	*answer_header(const struct answer *, const char *name);

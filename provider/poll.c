@@ -441,7 +441,7 @@ poll_finish(const struct provider *p, const struct task_context *task,
 	    v->class == POLL_FAILED))
 		rc = estimate_response(p, task, view, &v->estimate);
 	if (rc == 0 && (v->class == POLL_FAILED || v->class == POLL_CANCELED))
-		rc = view_refusal(view, &v->result);
+		rc = view_refusal(p, view, &v->result);
 	if (rc == 0 && v->class != POLL_DONE && v->error == NULL)
 		rc = view_error(errors, view, &v->error);
 	if (rc < 0 || v->reason != NULL)

@@ -321,6 +321,7 @@ struct submit_verdict {
 	char	*reason;	/* machine word: http_503 */
 	char	*refusal;	/* of a refusal or failure: the answer */
 	bool	 may_be_billed;	/* throttled or account, yet never re-sent */
+	bool	 is_overload;	/* throttled, and not by a rate limit */
 	bool	 has_own_error;	/* the vendor's error body, not a proxy's */
 	int64_t	 retry_after_ms;	/* < 0: not said */
 };

@@ -362,7 +362,7 @@ read_error(const struct provider *p, const struct view *view,
 
 	if (rc != 0)
 		return rc;
-	return view_refusal(view, &ret->refusal);
+	return view_refusal(p, view, &ret->refusal);
 }
 
 int
@@ -390,6 +390,8 @@ stream_reader_verdict(const struct stream_reader *s,
 		if (rc != 0)
 			return rc;
 		rc = read_error(p, &view, ret);
+		if (rc == 0)
+			rc = submit_read_overload(p, &view, ret);
 		if (rc != 0)
 			return rc;
 		if (ret->class == SUBMIT_THROTTLED)

@@ -103,6 +103,22 @@ may_be_billed(const struct submit_rules *rules, enum submit_class class,
 }
 
 int
+submit_read_overload(const struct provider *p, const struct view *view,
+    struct submit_verdict *v)
+{
+	struct rule rule = {};
+
+	if (v->class != SUBMIT_THROTTLED)
+		return 0;
+
+	const int rc = predicates_any(&p->submit_rules.busy, view,
+	    "submit.busy_if", &rule);
+
+	v->is_overload = view->answer->status >= 500 || rule.key != NULL;
+	return rc;
+}
+
+int
 submit_read_bill(const struct provider *p, const struct view *view,
     bool is_stream, struct submit_verdict *v)
 {
@@ -183,7 +199,7 @@ provider_read_submit(const struct provider *p,
 			    &v.currency, &v.estimate);
 	} else if (rc == 0) {
 		if (v.class != SUBMIT_UNKNOWN && v.class != SUBMIT_DUPLICATE)
-			rc = view_refusal(&view, &v.refusal);
+			rc = view_refusal(p, &view, &v.refusal);
 		if (rc == 0 && v.class == SUBMIT_FAILED)
 			rc = read_failure(p, task, &view, &v);
 		if (rc == 0 && v.class == SUBMIT_FAILED)
@@ -192,6 +208,8 @@ provider_read_submit(const struct provider *p,
 			rc = estimate_response(p, task, &view, &v.estimate);
 		if (rc == 0)
 			rc = submit_read_bill(p, &view, false, &v);
+		if (rc == 0)
+			rc = submit_read_overload(p, &view, &v);
 		v.has_own_error = has_own_error(rules, &view);
 		v.retry_after_ms = view_retry_after(&rules->retry_after,
 		    &view);

@@ -76,6 +76,8 @@ COMMENT ON COLUMN payonce.generation_task.is_optional IS
     'A step''s "optional": if it fails, its dependents and its job go on without it.';
 COMMENT ON COLUMN payonce.generation_task.start_within_s IS
     'A step''s "start_within": the seconds for which it may stay unsent once it is ready.';
+COMMENT ON COLUMN payonce.generation_task.expiry_cause IS
+    'Why an expired step was not sent: outage, rate_limit, hold, limit, customer_limit or backlog.';
 COMMENT ON COLUMN payonce.generation_task.start_by IS
     'When the step ends if it is still unsent; NULL until it is ready.';
 COMMENT ON COLUMN payonce.generation_task.fallback_for IS
@@ -321,8 +323,10 @@ COMMENT ON TABLE payonce.kind_pause IS
 COMMENT ON TABLE payonce.kind_event IS
     'The history of each kind''s holds, pauses and releases, with their reason and actor.';
 COMMENT ON TABLE payonce.outage IS
-    'When each kind last had a parked task or a tripped circuit breaker, so that one outage is '
-    'reported once.';
+    'The health of each kind that has had trouble: its score of bad responses, since when it is '
+    'down, why, and when that was last reported.';
+COMMENT ON TABLE payonce.overdue_request IS
+    'The requests that wait far longer than usual for the first byte of a response.';
 COMMENT ON TABLE payonce.first_rows IS
     'The tasks that a private batch has tried while none has succeeded, so that it can stop early '
     'if all have the same error.';

@@ -73,6 +73,8 @@ libsupervisor_a_SOURCES = \
 	supervisor/supervisor.h \
 	supervisor/task/fetch.c \
 	supervisor/task/fetch.h \
+	supervisor/task/health.c \
+	supervisor/task/health.h \
 	supervisor/task/marker.c \
 	supervisor/task/marker.h \
 	supervisor/task/progress.c \

@@ -12,6 +12,7 @@
 #include "common/log.h"
 #include "supervisor/session/upkeep.h"
 #include "supervisor/supervisor.h"
+#include "supervisor/task/health.h"
 #include "supervisor/task/fetch.h"
 
 static void
@@ -37,6 +38,7 @@ on_tick(evutil_socket_t fd, short what, void *arg)
 	sched_retire(super);
 	kind_find_programs(super);
 	tick_second(super);
+	health_report_silence(super);
 	upkeep_run(super);
 	status_title(super);
 }

@@ -86,7 +86,7 @@ hold_without_key(struct child *c)
 	    is_store || p->provider == NULL ? "" : p->provider,
 	    path != NULL ? path : "secrets_dir");
 
-	hold_kind_set(c->super, p->kind, "account", text);
+	hold_kind_account(c->super, p->kind, text);
 	mem_free(text);
 	mem_free(path);
 }

@@ -117,6 +117,11 @@ struct super {
 	/* progress.c */
 	bool			 is_progressing;
 	struct mono		 next_progress;
+	struct {				/* task/health.c */
+		bool		 is_asking;
+		bool		 has_overdue;	/* in the database */
+		struct mono	 next;
+	}			 silence;
 
 	struct service {			/* services.c */
 		pid_t		 pid;		/* 0: does not run */

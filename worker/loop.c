@@ -229,9 +229,13 @@ loop_on_beat(evutil_socket_t fd, short what, void *arg)
 static void
 loop_beat(struct worker *w)
 {
-	const struct msg_beat m = { .tasks = w->ops->count(w) };
+	struct msg_beat m = { .tasks = w->ops->count(w) };
 	int rc = 0;
 
+	if (mono_is_set(w->silent_since))
+		m.silent_ms = (uint64_t)mono_diff_ms(mono_now(),
+		    w->silent_since);
+	w->has_told_silence = m.silent_ms > 0;
 	w->beat_at = mono_add_ms(mono_now(), w->lease_ms / 3);
 	/*
 	 * Names cannot be looked up any more.  A worker with a paid request
@@ -252,6 +256,14 @@ loop_beat(struct worker *w)
 		return;
 	}
 	loop_send(w);
+}
+
+void
+loop_end_silence(struct worker *w)
+{
+	w->silent_since = (struct mono){};
+	if (w->has_told_silence && !w->is_orphan)
+		loop_beat(w);
 }
 
 #define DISPATCH(NAME, name, call)					\
@@ -356,7 +368,8 @@ loop_take_setup(struct worker *w, const struct msg_setup *m)
 	w->timeout_ms = (int64_t)m->timeout_ms;
 	w->max_artifact = (int64_t)m->max_artifact;
 	w->timeline = (int64_t)m->timeline;
-	w->is_check = m->is_check;
+	w->checks = m->checks;
+	w->checks_url = m->checks_url;
 	w->max_requests = http_most(HTTP_REQUESTS);
 	if (wanted < w->max_requests)
 		w->max_requests = (unsigned int)wanted;

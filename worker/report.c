@@ -291,6 +291,7 @@ report_ended(struct worker *w, const struct job *j, struct msg_ended *m)
 	m->finding = mp_str(j->finding);
 	m->lookalikes = mp_str(j->lookalikes);
 	m->has_own_error = j->has_own_error;
+	m->is_overload = j->is_overload;
 	if (m->cost.len == 0 && j->estimate.amount[0] != '\0') {
 		m->estimate = mp_str(j->estimate.amount);
 		m->missing_fee = mp_str(j->estimate.missing);

@@ -71,7 +71,8 @@ struct worker {
 	int64_t			  timeout_ms;
 	int64_t			  max_artifact;
 	unsigned int		  max_requests;
-	bool			  is_check;
+	uint64_t		  checks;
+	bool			  checks_url;
 
 	struct chan		 *chan;
 	struct event_base	 *base;
@@ -80,6 +81,8 @@ struct worker {
 	struct event		 *ev_write;
 	struct event		 *ev_beat;
 	struct mono		  beat_at;	/* the next beat is due */
+	struct mono		  silent_since;	/* see BEAT; or not set */
+	bool			  has_told_silence;
 	bool			  is_ready;	/* HELLO is out */
 	bool			  is_draining;
 	bool			  is_orphan;
@@ -105,6 +108,7 @@ struct job {
 	const char	*finding;	/* see ENDED; NULL: none */
 	const char	*lookalikes;	/* see SUBMITTED; borrowed */
 	bool		 has_own_error;	/* see ENDED */
+	bool		 is_overload;	/* see ENDED */
 	struct cost_estimate estimate;	/* reported with the ending */
 	bool		 is_budgeted;
 	bool		 omits_account;
@@ -155,6 +159,8 @@ void	loop_dispatch_all(struct worker *);
 void	loop_wait_frame(struct worker *, struct mono until);
 /* loop_beat_due() is for what takes long in one piece; arg: the worker. */
 void	loop_beat_due(void *);
+/* Ends silent_since, since the response has begun or the request is over. */
+void	loop_end_silence(struct worker *);
 void	loop_set_title(struct worker *, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
 

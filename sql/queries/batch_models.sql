@@ -4,7 +4,8 @@
 --   failed      the rows whose current task has failed with it
 --   paid        its tasks that have a result or may get one
 --   is_refused  the provider has refused it, and no request sent after that has succeeded.
---               A model that the rows name themselves does not count: --model cannot replace it.
+--               A model or voice that the rows name themselves does not count: --model cannot
+--               replace it.
 WITH used AS (
 	SELECT t.model, min(t.provider) AS provider,
 	       count(DISTINCT coalesce(b.row_id, t.id)) FILTER (WHERE t.status = 'SUCCEEDED') AS finished,
@@ -14,7 +15,8 @@ WITH used AS (
 	       max(t.submit_started_at) FILTER (WHERE t.status = 'SUCCEEDED') AS worked_at,
 	       max(t.finished_at) FILTER (WHERE CASE t.status WHEN 'FAILED'
 		   THEN payonce.task_cause(t) = 'model' END) AS refused_at,
-	       bool_or(t.input ? k.input_model) FILTER (WHERE t.status = 'FAILED') AS is_in_row
+	       bool_or(t.input ? k.input_model OR t.input ? 'voice' AND t.detail ~* 'voice')
+		   FILTER (WHERE t.status = 'FAILED') AS is_in_row
 	  FROM payonce.generation_task t
 	  JOIN payonce.kind k ON k.kind = t.kind
 	  LEFT JOIN payonce.batch_task b ON b.task_id = t.id

@@ -6,10 +6,9 @@
  * provider says, else for twice the last pause.  A pause belongs to this
  * process, and ends by the clock or with a reload; "payonce status" shows it.
  *
- * An outage must not park a whole queue: after `breaker` submissions in a row
- * without a usable answer the kind is held, as it is for a bad key.  A hold is
- * a row of payonce.kind_hold: no host claims the kind until a check or a probe
- * succeeds (sql/functions/task/host/breaker.sql), or a person releases it.
+ * A bad key holds the kind.  A hold is a row of payonce.kind_hold: no host
+ * claims the kind until a check or a probe succeeds, or a person releases it.
+ * The database holds a kind for an outage (sql/functions/task/host/health.sql).
  */
 #include <sys/param.h>
 
@@ -61,9 +60,9 @@ next_backoff(struct brake *b, struct mono now)
 	return b->backoff_ms;
 }
 
-bool
-brake_note(struct brake *b, enum brake_note what, unsigned int breaker,
-    int64_t asked_ms, struct mono now, int64_t *ret_delay_ms)
+void
+brake_note(struct brake *b, enum brake_note what, int64_t asked_ms,
+    struct mono now, int64_t *ret_delay_ms)
 {
 	*ret_delay_ms = 0;
 	switch (what) {
@@ -72,23 +71,22 @@ brake_note(struct brake *b, enum brake_note what, unsigned int breaker,
 		b->ambiguous = 0;
 		if (!brake_is_paused(b, now))
 			brake_reset(b);
-		return false;
+		break;
 	case BRAKE_AMBIGUOUS:
 		b->ambiguous++;
-		return breaker > 0 && b->ambiguous >= breaker;
+		break;
 	case BRAKE_THROTTLED:
-		/* An answer with sense, so the breaker's row is broken. */
 		b->ambiguous = 0;
 		*ret_delay_ms = asked_ms >= 0 ? asked_ms : next_backoff(b, now);
 		pause_for(b, *ret_delay_ms, now);
-		return false;
+		break;
 	case BRAKE_UNSENT:
 		*ret_delay_ms = next_backoff(b, now);
 		pause_for(b, *ret_delay_ms, now);
-		return false;
+		break;
 	case BRAKE_NEUTRAL:
 	default:
-		return false;
+		break;
 	}
 }
 
@@ -121,27 +119,21 @@ on_held(struct super *super, enum db_outcome outcome, PGresult *res, void *arg)
 }
 
 void
-hold_kind_set(struct super *super, struct kind *k, const char *reason,
-    const char *detail)
+hold_kind_account(struct super *super, struct kind *k, const char *detail)
 {
 	struct db_call *c = NULL;
 
 	k->is_doubted = false;
 	if (k->is_holding)
 		return;
-	log_warnx("kind=%s held, reason: %s%s%s; it resumes when the provider "
-	    "accepts requests", k->name, reason, detail != NULL ? ": " : "",
+	log_warnx("kind=%s held, reason: account%s%s; it resumes when the "
+	    "provider accepts requests", k->name, detail != NULL ? ": " : "",
 	    detail != NULL ? detail : "");
 	brake_reset(&k->brake);
-	/* Once released, the first one sent alone shows whether it is over. */
-	if (k->conf != NULL && k->conf->breaker > 0 &&
-	    strcmp(reason, "breaker") == 0)
-		k->brake.ambiguous = (unsigned int)k->conf->breaker - 1;
 	c = db_call_new("hold a kind",
-	    "select payonce.hold_kind($1, $2, $3, $4)");
+	    "select payonce.hold_kind($1, $2, 'account', $3)");
 	db_call_add_text(c, super->host);
 	db_call_add_text(c, k->name);
-	db_call_add_text(c, reason);
 	db_call_add_text(c, detail);
 	if (db_call_send(super->db, &c, on_held, k) != 0) {
 		log_warnx("kind=%s: out of memory for the hold, retrying at "
@@ -155,14 +147,10 @@ void
 hold_kind_note(struct super *super, struct kind *k, enum brake_note what,
     int64_t asked_ms, int64_t *ret_delay_ms, const char *detail)
 {
-	unsigned int breaker = k->conf != NULL && k->conf->breaker > 0 ?
-	    (unsigned int)k->conf->breaker : 0;
 	bool was_paused = brake_is_paused(&k->brake, mono_now());
 
-	if (brake_note(&k->brake, what, breaker, asked_ms, mono_now(),
-	    ret_delay_ms))
-		hold_kind_set(super, k, "breaker", detail);
-	else if (!was_paused && brake_is_paused(&k->brake, mono_now()))
+	brake_note(&k->brake, what, asked_ms, mono_now(), ret_delay_ms);
+	if (!was_paused && brake_is_paused(&k->brake, mono_now()))
 		log_warnx("kind=%s pauses %lld ms: %s", k->name,
 		    (long long)*ret_delay_ms,
 		    detail != NULL ? detail : "the provider's rate limit");
@@ -203,7 +191,7 @@ on_released(struct super *super, enum db_outcome outcome, PGresult *res,
 void
 hold_kind_doubt(struct super *super, struct kind *k, const char *detail)
 {
-	hold_kind_set(super, k, "account", detail);
+	hold_kind_account(super, k, detail);
 	k->is_doubted = true;
 }
 
@@ -305,8 +293,7 @@ hold_model_pause(struct super *super, struct kind *k, struct limit *l,
 	const struct mono	 until = was_paused ? l->brake.paused_until :
 				    now;
 
-	(void)brake_note(&l->brake, BRAKE_THROTTLED, 0, asked_ms, now,
-	    ret_delay_ms);
+	brake_note(&l->brake, BRAKE_THROTTLED, asked_ms, now, ret_delay_ms);
 	if (mono_is_before(super->paused_until, l->brake.paused_until))
 		super->paused_until = l->brake.paused_until;
 	mem_free(l->detail);

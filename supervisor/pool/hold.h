@@ -27,7 +27,7 @@ struct brake {
 /* What a submission of the kind came to. */
 enum brake_note {
 	BRAKE_ANSWERED,		/* the provider answered with sense */
-	BRAKE_AMBIGUOUS,	/* it did not: counts for the breaker */
+	BRAKE_AMBIGUOUS,	/* it did not: fewer are sent at once */
 	BRAKE_THROTTLED,	/* it asks to slow down */
 	BRAKE_UNSENT,		/* nothing was sent, whatever the cause */
 	BRAKE_NEUTRAL		/* canceled, drained, or not its doing */
@@ -36,12 +36,11 @@ enum brake_note {
 /* hold.c */
 
 /*
- * brake_note() returns true when the kind must be held (the breaker opens).
  * asked_ms: the provider's Retry-After, < 0 when it named none.
  * *ret_delay_ms: how long the task should wait.
  */
-bool	brake_note(struct brake *, enum brake_note, unsigned int breaker,
-	    int64_t asked_ms, struct mono now, int64_t *ret_delay_ms);
+void	brake_note(struct brake *, enum brake_note, int64_t asked_ms,
+	    struct mono now, int64_t *ret_delay_ms);
 bool	brake_is_paused(const struct brake *, struct mono now);
 void	brake_reset(struct brake *);
 
@@ -51,8 +50,8 @@ void	brake_reset(struct brake *);
  */
 void	 hold_kind_note(struct super *, struct kind *, enum brake_note,
 	    int64_t asked_ms, int64_t *ret_delay_ms, const char *detail);
-void	 hold_kind_set(struct super *, struct kind *, const char *reason,
-	    const char *detail);
+/* Holds the kind, because its key or its account does not work. */
+void	 hold_kind_account(struct super *, struct kind *, const char *detail);
 /* Pauses the other kinds that use the key of this one. */
 void	 hold_share_pause(struct super *, const struct kind *,
 	    const char *detail);
@@ -74,7 +73,8 @@ void	 hold_end_pauses(struct super *);	/* a person said so */
 
 /* check.c */
 
-void	 hold_check_start(struct super *, struct kind *,
+void	 hold_check_start(struct super *, struct kind *, unsigned int checks,
+	    bool checks_url,
 	    int (*on_frame)(struct child *, const struct frame *));
 /* status is that of the worker's exit. */
 void	 hold_check_end(struct super *, struct kind *, int status);

@@ -46,7 +46,8 @@ struct kind {
 	bool			 lacks_program;	/* so nothing is claimed */
 	bool			 is_holding;	/* hold_kind is under way */
 	bool			 is_doubted;	/* see hold_kind_doubt() */
-	bool			 is_checking;	/* see check.c */
+	unsigned int		 checks;	/* see check.c; or 0 */
+	bool			 checks_url;
 	/* tick.c: its new tasks, heard of or claimed, since the last second */
 	unsigned int		 news;
 	unsigned int		 busy;		/* seconds to go on looking */

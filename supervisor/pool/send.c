@@ -72,7 +72,8 @@ child_send_setup(struct child *c)
 		err = pack_words(&command, (char *const []){ conf->store.url,
 		    conf->store.region, conf->store.proxy, NULL });
 	m.role = p->role;
-	m.is_check = c->is_check;
+	m.checks = c->is_check ? p->kind->checks : 0;
+	m.checks_url = p->kind->checks_url;
 	m.kind = mp_str(p->kind->name);
 	m.slot = c->slot;
 	m.generation = c->generation;

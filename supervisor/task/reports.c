@@ -13,9 +13,11 @@
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/task/note.h"
+#include "common/text.h"
 #include "provider/forward.h"
 #include "common/process/secret.h"
 #include "supervisor/supervisor.h"
+#include "supervisor/task/health.h"
 #include "supervisor/task/marker.h"
 
 typedef int	handler(struct child *, const struct frame *);
@@ -42,7 +44,7 @@ static const struct ending {
 	enum tevent		 event;
 	enum receipt_class	 class;	/* its proof; RECEIPT_INTENT: none */
 	const char		*word;	/* where the worker gives no reason */
-	enum brake_note		 note;	/* what the breaker of the kind hears */
+	enum brake_note		 note;	/* what the kind's brake hears */
 } endings[VERDICT_MAX] = {
 	[VERDICT_DONE] = {
 	    TE_W_DONE, RECEIPT_RESULT, NULL, BRAKE_ANSWERED },
@@ -193,7 +195,7 @@ note_accepted(struct super *super, const struct task *t)
 		return;
 	refusal_note_accepted(&l->refusals, true);
 	pace_note_accepted(&l->pace);
-	(void)brake_note(&l->brake, BRAKE_ANSWERED, 0, -1, mono_now(), &ms);
+	brake_note(&l->brake, BRAKE_ANSWERED, -1, mono_now(), &ms);
 }
 
 static int
@@ -221,7 +223,8 @@ on_beat(struct child *c, const struct frame *f)
 	struct msg_beat m;
 	int err = msg_unpack_beat(f->body, f->len, &m);
 
-	(void)c;	/* every message is a sign of life */
+	if (err == 0)
+		health_note_beat(c, m.silent_ms);
 	return err;
 }
 
@@ -315,6 +318,7 @@ on_submitted(struct child *c, const struct frame *f)
 		t->kind->is_sync = false;
 		t->kind->has_polled = true;
 	}
+	t->health = HEALTH_GOOD;
 	flow_note_submitted(t);
 	note_accepted(c->super, t);
 	hold_kind_note(c->super, t->kind, BRAKE_ANSWERED, -1, &r->delay_ms,
@@ -382,7 +386,7 @@ on_progress(struct child *c, const struct frame *f)
 			return 0;
 		}
 		if (!t->is_slow_poll)
-			hold_kind_set(c->super, t->kind, "account", text);
+			hold_kind_account(c->super, t->kind, text);
 	}
 	/* A store worker reports nothing else. */
 	t->has_failed_upload = c->pool->role == ROLE_STORE;
@@ -501,12 +505,12 @@ is_our_wish(const char *reason)
 	size_t i = 0;
 
 	for (i = 0; i < sizeof(ours) / sizeof(ours[0]); i++)
-		if (strcmp(reason, ours[i]) == 0)
+		if (text_is_same(reason, ours[i]))
 			return true;
 	return false;
 }
 
-/* What the breaker hears, where the verdict alone does not say it. */
+/* What the brake hears, where the verdict alone does not say it. */
 static enum brake_note
 note_of(const struct task *t, const struct ending *end, bool is_provider)
 {
@@ -607,7 +611,7 @@ note_billable_refusal(struct super *super, const struct task *t,
 		throttle(super, k, l, &refusal, m->retry_after_ms, &ms);
 	if (!refusal.is_throttled ||
 	    (l != NULL && pace_note_throttled(&l->pace, mono_now(), ms)))
-		hold_kind_set(super, k, "account", refusal.message);
+		hold_kind_account(super, k, refusal.message);
 }
 
 /*
@@ -659,7 +663,7 @@ take_refusal(struct super *super, struct task *t, const struct msg_ended *m)
 	else if (action == REFUSAL_DOUBT_KIND)
 		hold_kind_doubt(super, t->kind, r->detail);
 	else
-		hold_kind_set(super, t->kind, "account", r->detail);
+		hold_kind_account(super, t->kind, r->detail);
 	return end;
 }
 
@@ -733,6 +737,8 @@ on_ended(struct child *c, const struct frame *f)
 	if (err != 0)
 		return err;
 	r = &t->report;
+	if (c->pool->role == ROLE_SUBMIT)
+		t->health = health_of(t, &m, is_our_wish(r->reason));
 	flow_note_end(t, window_end_of(t, m.verdict));
 	r->can_ask_again = m.verdict == VERDICT_UNKNOWN && can_be_asked(c, t);
 	if (has_new_key(c, t, m.verdict))

@@ -10,6 +10,7 @@
 #include "common/text.h"
 #include "supervisor/base/usable.h"
 #include "supervisor/supervisor.h"
+#include "supervisor/task/health.h"
 
 #define POLL_OUT_MAX	((size_t)4 << 20)	/* bytes on the way to it */
 #define STARTING_MAX	32u	/* workers of a pool that start at once */
@@ -33,7 +34,8 @@ is_paused(const struct pool *p)
 /*
  * While the provider has just left submissions without a usable answer, no
  * more are under way than the breaker still lets pass: an outage must not
- * park as many tasks as there are workers.
+ * park as many tasks as there are workers.  Overdue requests may hang until
+ * their timeouts, long after the provider is back, so they do not count.
  */
 static unsigned int
 submit_allowance(const struct pool *p)
@@ -46,7 +48,7 @@ submit_allowance(const struct pool *p)
 		return UINT_MAX;
 	allowed = (unsigned int)k->conf->breaker > k->brake.ambiguous ?
 	    (unsigned int)k->conf->breaker - k->brake.ambiguous : 1;
-	allowed += k->parked;
+	allowed += k->parked + health_count_overdue(p);
 	return allowed > p->nassigned ? allowed - p->nassigned : 0;
 }
 

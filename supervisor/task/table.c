@@ -566,6 +566,7 @@ static void
 hand_over(struct super *super, struct task *t)
 {
 	recover_keep_report(t);
+	t->health = HEALTH_NONE;
 	mem_free(t->error);
 	t->error = NULL;
 	tell_stored(super, t, true);

@@ -43,6 +43,8 @@ class Billing(Vendor):
             return (200, {}) if self.path.endswith(("/voices", "/models")) else super().route(rig, body)
         if self.path.endswith("/library"):
             return 402, {"detail": NO_PLAN}
+        if self.path.endswith("/removed"):
+            return 404, {"detail": {"status": "voice_not_found", "message": "A voice with that id was not found."}}
         rig.seen.append((self.path, json.loads(body)))
         if "speech" in self.path:
             return 200, b"ID3" + body
@@ -66,7 +68,7 @@ class Case(TestCase):
     def run_words(self, *words, status=0):
         """Returns what was bought."""
         self.rig.seen = []
-        self.rig.verb(*words, status=status)
+        self.said = self.rig.verb(*words, status=status)
         return sorted(self.rig.seen, key=json.dumps)
 
     def batch(self, operand, rows, *more, sheet="rows.csv", out="", **options):
@@ -105,6 +107,12 @@ class Private(Case):
     def test_a_dialogue_is_one_command(self):
         self.assert_spoken(self.batch("elevenlabs", DIALOGUE, *SPEAK, "--yes"))
         self.assertEqual(self.batch("elevenlabs", DIALOGUE, *SPEAK, "--yes"), [])
+
+    def test_an_unknown_voice_stops_no_other_row(self):
+        rows = DIALOGUE.replace("\n", "\nremoved,Hello.\n", 1)
+        self.assert_spoken(self.batch("elevenlabs", rows, *SPEAK, "--yes", status=1))
+        self.assertNotIn("--model NAME", self.said)
+        self.assert_spoken(self.batch("elevenlabs", rows.replace("removed", "cy"), *SPEAK, "--yes"), [("cy", "Hello.")])
 
     def test_an_empty_cell_gets_the_commands_model_or_is_not_sent(self):
         rows = "Voice,Line\nann,Ready?\n,Yes.\n"

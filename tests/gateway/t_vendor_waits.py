@@ -140,8 +140,8 @@ class LostResults(Case):
         self.assertEqual(held("recollected"), "")
 
     def test_oversized_results_count_once_for_each_customer(self):
-        order("oversized", *["large"] * 5)
-        v.wait(lambda: statuses("oversized") == {"OUTCOME_UNKNOWN": 5})
+        order("oversized", "good", *["large"] * 5)
+        v.wait(lambda: statuses("oversized") == {"SUCCEEDED": 1, "OUTCOME_UNKNOWN": 5})
         self.assertEqual(held("oversized"), "")
         for customer in "bob", "cy":
             order("oversized", "large", customer=customer)
@@ -159,7 +159,7 @@ class LostResults(Case):
 class Explanations(Case):
     def test_refused_connections(self):
         for task in order("refused", *["good"] * 4):
-            explained(task, "cannot be reached")
+            explained(task, "has been unreachable since")
 
     def test_a_rate_limit(self):
         v.script((429, v.JSON | {"retry-after": "600"}, {"detail": "Request was throttled."}))

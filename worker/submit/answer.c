@@ -50,6 +50,7 @@ submit_on_answer(struct http_call *c, void *arg)
 	if (c->is_passed)
 		INJECT("submit.answered");
 	submit_disarm(s);
+	loop_end_silence(s->w);
 	s->tries = 0;
 	submit_conclude(s);
 }
@@ -314,6 +315,7 @@ submit_judge(struct submit *s, struct outcome_facts *f)
 		    *s->verdict.request_id != '\0';
 		f->why = s->verdict.reason;
 		s->job.has_own_error = s->verdict.has_own_error;
+		s->job.is_overload = s->verdict.is_overload;
 		if (f->verdict == SUBMIT_RESULT && !record_is_stream(s)) {
 			record_withhold_token(s, &a);
 			rc = submit_read_result(s, &ctx, &a);

@@ -5,6 +5,8 @@
  */
 #include "worker/submit/submit.h"
 
+#include <event2/event.h>
+
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/process/exitcodes.h"
@@ -12,10 +14,11 @@
 #include "proto/check.h"
 #include "provider/url_check.h"
 
-enum { TIMEOUT_MS = 3500 };
+enum { TIMEOUT_MS = 3500, PAUSE_MS = 100 };
 
-/* A worker makes only one check. */
-static int	key_result = EXIT_CODE_OK;
+/* A worker checks only one kind. */
+static int	key_result;
+static uint64_t	passes;
 
 static bool
 is_down(const struct http_call *c)
@@ -37,29 +40,49 @@ start(struct submit *s, struct request *request,
 	request_done(request);
 }
 
+static void
+fail(struct submit *s, int code)
+{
+	loop_leave(s->w, passes > 0 ? code | CHECK_FLICKERS : code);
+}
+
+static void
+pass(struct submit *s)
+{
+	const struct timeval tv = ms_to_timeval(PAUSE_MS);
+
+	if (++passes >= s->w->checks)
+		loop_leave(s->w, key_result);
+	else if (event_add(s->ev_retry, &tv) != 0)
+		loop_leave(s->w, EXIT_CODE_FATAL);
+}
+
 /* Some servers answer 501 to a method that they do not serve. */
 static void
 on_url_checked(struct http_call *c, void *arg)
 {
 	struct submit	*s = arg;
 
-	if (is_down(c) && c->status != 501)
-		loop_leave(s->w, key_result | CHECK_URL_DOWN);
-	else
-		loop_leave(s->w, key_result);
+	if (is_down(c) && c->status != 501) {
+		fail(s, key_result | CHECK_URL_DOWN);
+		return;
+	}
+	http_call_done(c);
+	pass(s);
 }
 
 static void
 check_url(struct submit *s)
 {
 	struct request	 request = {};
-	const int	 rc = url_check_build(s->w->provider, s->w->model,
-			    &request);
+	int		 rc = PO_ENOENT;
 
+	if (s->w->checks_url)
+		rc = url_check_build(s->w->provider, s->w->model, &request);
 	if (rc == 0)
 		start(s, &request, on_url_checked);
 	else if (rc == PO_ENOENT)
-		loop_leave(s->w, key_result);
+		pass(s);
 	else
 		loop_leave(s->w, EXIT_CODE_FATAL);
 }
@@ -70,7 +93,7 @@ on_key_checked(struct http_call *c, void *arg)
 	struct submit	*s = arg;
 
 	if (is_down(c)) {
-		loop_leave(s->w, EXIT_CODE_DOWN);
+		fail(s, EXIT_CODE_DOWN);
 		return;
 	}
 	if (c->status >= 401 && c->status <= 403 &&
@@ -88,6 +111,7 @@ submit_check(struct submit *s)
 	SCOPED_TEXT char *error = NULL;
 
 	submit_set_state(s, SUBMIT_STATE_CHECKING);
+	key_result = EXIT_CODE_OK;
 	job_context(&s->job, s->w, &ctx);
 	if (!provider_has_key_check(s->w->provider))
 		check_url(s);

@@ -87,6 +87,9 @@ submit_limit(struct submit *s)
 static void
 submit_on_piece(void *arg, const void *data, size_t len)
 {
+	struct submit *s = arg;
+
+	loop_end_silence(s->w);
 	record_piece(arg, data, len);
 	if (record_is_stream(arg))
 		submit_limit(arg);
@@ -311,5 +314,7 @@ submit_on_out(void *arg)
 
 	submit_disarm(s);
 	(void)event_add(s->ev_trim, &tv);
+	if (s->call.status == 0)
+		s->w->silent_since = mono_now();
 	INJECT("submit.sent");
 }

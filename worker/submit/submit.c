@@ -79,7 +79,7 @@ submit_start(struct worker *w)
 		return PO_ENOMEM;
 	}
 	w->state = s;
-	if (w->is_check)
+	if (w->checks > 0)
 		submit_check(s);
 	return 0;
 }
@@ -153,6 +153,7 @@ submit_end(struct submit *s, bool is_stored)
 {
 	(void)event_del(s->ev_retry);
 	(void)event_del(s->ev_limit);
+	s->w->silent_since = (struct mono){};
 	(void)event_del(s->ev_trim);
 	s->is_canceled = false;
 	fetch_free(&s->fetch);
@@ -412,4 +413,6 @@ submit_on_retry(evutil_socket_t fd, short what, void *arg)
 		submit_find(s);
 	else if (s->state == SUBMIT_STATE_FETCHING)
 		submit_fetch(s);
+	else if (s->state == SUBMIT_STATE_CHECKING)
+		submit_check(s);
 }

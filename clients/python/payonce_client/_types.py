@@ -79,6 +79,8 @@ class TaskSummary(TypedDict):
     attempt: int
     # Why it is parked, has failed or was canceled, as a code such as "lost" or "moderated".
     cause: str | None
+    # Why an expired step was not sent: outage, rate_limit, hold, limit, customer_limit or backlog.
+    expiry_cause: str | None
     # From when resolve_task() can requeue it. None if it cannot, or if the time is not known yet.
     requeue_at: str | None
     progress: float | None

@@ -47,6 +47,8 @@ export interface TaskSummary {
   attempt: number;
   /** Why it is parked, has failed or was canceled, as a code such as `lost` or `moderated`. */
   cause: string | null;
+  /** Why an expired step was not sent: outage, rate_limit, hold, limit, customer_limit or backlog. */
+  expiry_cause: string | null;
   /** From when `resolveTask` can requeue it. Null if it cannot, or if the time is not known yet. */
   requeue_at: string | null;
   progress: number | null;

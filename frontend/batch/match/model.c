@@ -245,6 +245,20 @@ model_report(struct batch *b, bool is_quoted, FILE *out)
 	return 0;
 }
 
+bool
+model_is_refused(const struct batch *b)
+{
+	if (b->kind == NULL)
+		return false;
+
+	SCOPED_ROWS PGresult *res = read_models(b);
+
+	for (int i = 0; i < PQntuples(res); i++)
+		if (db_bool(res, i, "is_refused"))
+			return true;
+	return false;
+}
+
 char *
 model_describe_change(const struct batch *b)
 {

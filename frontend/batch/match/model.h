@@ -10,6 +10,8 @@
 int	model_find_predecessors(struct batch *);
 /* Follows the quote; is_quoted: it has any rows. */
 int	model_report(struct batch *, bool is_quoted, FILE *);
+/* Whether the provider has refused a model that --model can replace. */
+bool	model_is_refused(const struct batch *);
 /* What another model does to the finished rows, or NULL; the caller frees. */
 char	*model_describe_change(const struct batch *);
 /* At the end: offers the successor if the vendor refuses an ended model. */

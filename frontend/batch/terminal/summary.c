@@ -197,6 +197,9 @@ advise_steps(const struct batch *b, struct stops s)
 	SCOPED_TEXT char *change = NULL;
 	char retry[SUMMARY_MAX];
 
+	if ((s.steps & STEP(CORRECT_MODEL)) != 0 && !model_is_refused(b))
+		s.steps = (s.steps & ~STEP(CORRECT_MODEL)) |
+		    STEP(RETRY_CORRECTED);
 	if ((s.steps & STEP(CORRECT_MODEL)) != 0)
 		change = model_describe_change(b);
 	s.effects[STEP_CORRECT_MODEL] = change;

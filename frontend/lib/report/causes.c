@@ -147,8 +147,8 @@ static const struct cause	 causes[] = {
 	{ "pending_match", "The provider has a vendor batch that may be this "
 	    "one; only its results can tell.", FREE },
 	/* failed, canceled or held */
-	{ "model", "The provider does not have this model, or not for this "
-	    "key. Order it again with another model.", STEP(CORRECT_MODEL) },
+	{ "model", "The provider does not have this model or voice, or not for "
+	    "this key. Order it again with another one.", STEP(CORRECT_MODEL) },
 	{ "refused_key", "The provider refuses this request for this key or "
 	    "account.", STEP(RETRY_CORRECTED) },
 	{ "request", "The request was refused as it is. Check its input, the "

@@ -71,8 +71,8 @@ static const struct reason reasons[] = {
 	    "Idempotency-Key and was gone when its turn came, or the call "
 	    "repeated one that was restored after a failover." },
 	{ NULL, "blocked_by_hold", "Nothing was sent: its kind was held." },
-	{ NULL, "blocked_by_outage", "Nothing was sent: its kind was held "
-	    "until the provider accepts requests again." },
+	{ NULL, "blocked_by_outage", "Nothing was sent: its kind was held or "
+	    "paused until the provider accepts requests again." },
 	{ NULL, "blocked_by_budget", "Nothing was sent: the call did not fit "
 	    "a budget." },
 	{ NULL, "blocked_by_run_limit", "Nothing was sent: the call did not "

@@ -17,17 +17,22 @@ BEGIN
 	    THEN 'It waits because the provider refuses it for now, and is tried again by itself.' END;
 END $$;
 
--- The tasks behind a refused one were never tried.  A pause that has just ended still counts,
--- since the next try may take that long to fail.
-CREATE OR REPLACE FUNCTION payonce.pause_explanation(t payonce.generation_task) RETURNS text
+-- Why the provider does not take the unsent task t; or NULL.  The tasks behind a refused one were
+-- never tried.
+CREATE OR REPLACE FUNCTION payonce.provider_explanation(t payonce.generation_task) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	o	payonce.outage;
 BEGIN
-	RETURN (SELECT payonce.unsent_explanation(p.reason)
-	    FROM payonce.kind_pause p JOIN payonce.kind k USING (kind)
-	   WHERE p.kind = t.kind AND p.model IN ('', coalesce(t.model, k.model))
-	     AND p.until_at > now() - CASE p.reason WHEN 'unreached' THEN interval '30 seconds'
-		ELSE interval '5 seconds' END
-	   ORDER BY p.until_at DESC LIMIT 1);
+	IF NOT EXISTS (SELECT FROM payonce.outage u WHERE u.kind = t.kind
+	    UNION ALL SELECT FROM payonce.kind_pause p WHERE p.kind = t.kind) THEN
+		RETURN payonce.unsent_explanation(t.reason);
+	END IF;
+	o := payonce.outage_of(t);
+	IF o.since IS NOT NULL THEN
+		RETURN format('It waits because %s, and starts once that has ended.', payonce.outage_text(o));
+	END IF;
+	RETURN coalesce(payonce.unsent_explanation(t.reason), payonce.unsent_explanation(payonce.pause_of(t)));
 END $$;
 
 -- What a pending task waits for, unless that is only its time or its turn; or NULL.
@@ -36,13 +41,11 @@ LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	v_hold		text;
 	v_floor		bigint;
-	v_has_pause	boolean;
 	v_trouble	text := payonce.unsent_explanation(t.reason);
 BEGIN
 	SELECT (SELECT h.reason FROM payonce.kind_hold h WHERE h.kind = t.kind),
-	    (SELECT b.max_task_id FROM payonce.barrier b),
-	    EXISTS (SELECT FROM payonce.kind_pause p WHERE p.kind = t.kind)
-	  INTO v_hold, v_floor, v_has_pause;
+	    (SELECT b.max_task_id FROM payonce.barrier b)
+	  INTO v_hold, v_floor;
 	IF payonce.awaits_order(t) THEN
 		RETURN 'It waits until its order is repeated, because the service''s database was restored.';
 	ELSIF t.reason = 'reserved' THEN
@@ -56,13 +59,14 @@ BEGIN
 	ELSIF v_hold = 'budget' THEN
 		RETURN 'It waits because a spending limit does not allow it yet.';
 	ELSIF v_hold = 'breaker' THEN
-		RETURN 'It waits because the provider is failing, and starts once that recovers.';
+		RETURN format('It waits because %s, and starts once that has ended.',
+		    coalesce(payonce.outage_text(payonce.outage_of(t)), 'the provider is failing'));
 	ELSIF v_hold IS NOT NULL THEN
 		RETURN 'It waits because tasks of its kind are on hold.';
 	ELSIF v_floor IS NOT NULL AND payonce.is_barred(t, v_floor) THEN
 		RETURN 'It waits while the service recovers from a failover or a restore of its database.';
 	END IF;
-	RETURN coalesce(v_trouble, CASE WHEN v_has_pause THEN payonce.pause_explanation(t) END);
+	RETURN payonce.provider_explanation(t);
 END $$;
 
 -- What delays a task that a host has claimed; NULL while all goes well.
@@ -73,8 +77,9 @@ DECLARE
 BEGIN
 	RETURN CASE
 	    WHEN t.provider IS NULL THEN NULL
-	    WHEN t.submit_started_at IS NULL
-	    THEN coalesce(payonce.unsent_explanation(t.reason), payonce.pause_explanation(t))
+	    WHEN t.submit_started_at IS NULL THEN payonce.provider_explanation(t)
+	    WHEN payonce.is_overdue(t)
+	    THEN 'The provider has its request, but takes far longer than usual to respond.'
 	    WHEN v_request IN ('poll', 'result')
 	    THEN 'The provider has accepted it, but does not say how it is going. It is asked again.'
 	    WHEN v_request = 'download'

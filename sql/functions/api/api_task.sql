@@ -125,7 +125,7 @@ BEGIN
 	    'customer', t.customer, 'job_id', t.job_id,
 	    'step', t.step, 'progress', t.progress, 'retried_as', t.retried_as,
 	    'attempt', t.attempt, 'cause', v_cause, 'fallback_for', t.fallback_for,
-	    'fell_back_to', v_fell_back_to,
+	    'fell_back_to', v_fell_back_to, 'expiry_cause', t.expiry_cause,
 	    'requeue_at', v_requeue_at, 'progress_note', t.progress_note,
 	    'explanation', v_explanation, 'left_s', v_left_s,
 	    'cost_estimated', t.cost_estimated, 'cost_actual', t.cost_actual,

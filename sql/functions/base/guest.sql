@@ -49,3 +49,8 @@ BEGIN
 	DELETE FROM payonce.kind k WHERE payonce.guest_of(k.kind) = p_guest
 	   AND NOT EXISTS (SELECT FROM payonce.generation_task t WHERE t.kind = k.kind);
 END $$;
+
+-- Whether this is a private instance, whose hosts come and go with its commands.
+CREATE OR REPLACE FUNCTION payonce.is_private() RETURNS boolean
+LANGUAGE sql STABLE
+RETURN (pg_catalog.current_setting('payonce.is_private', true) = 'on') IS TRUE;

@@ -85,7 +85,22 @@ BEGIN
 		ORDER BY t.files_host, t.priority, t.turn, t.id LIMIT 100) o));
 END $$;
 
--- Cancels those of these calls that wait for a budget or a held kind, since nobody
+-- Why the pending call c with the task t is refused although its kind is not held; or NULL.  It
+-- tries the provider whenever the pause ends.  A laptop's network comes back, so its calls wait.
+CREATE OR REPLACE FUNCTION payonce.unreached_refusal(c payonce.call, t payonce.generation_task)
+RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT format('kind %s is paused: %s. Nothing was sent that costs money. Retry.',
+		t.kind, payonce.outage_text(o))
+	    FROM payonce.outage o
+	   WHERE o.kind = t.kind AND o.class = 'unreached'
+	     AND o.last_at >= o.since + (payonce.health_rules()).refuse_calls_after
+	     AND EXISTS (SELECT FROM payonce.kind_pause p
+		WHERE p.kind = t.kind AND p.reason = 'unreached' AND p.until_at > now())
+	     AND NOT c.is_detached AND payonce.run_of(t.dedupe_key) IS NULL AND NOT payonce.is_private());
+END $$;
+
+-- Cancels those of these calls that wait for a budget, a hold or an unreachable provider, since nobody
 -- would be there to receive their responses.  The task keeps the cause.  A task
 -- that a host is claiming is left alone.  Returns whether any was canceled.
 CREATE OR REPLACE FUNCTION payonce.cancel_blocked_calls(p_calls bigint[]) RETURNS boolean
@@ -96,10 +111,11 @@ AS $$
 DECLARE
 	r	record;
 BEGIN
-	FOR r IN SELECT t.id, coalesce(h.detail, t.detail) AS detail, CASE
+	FOR r IN SELECT t.id, coalesce(h.detail, u.refusal, t.detail) AS detail, CASE
 		    WHEN h.reason = 'budget' THEN 'blocked_by_budget'
 		    WHEN h.reason IS NOT NULL THEN CASE WHEN payonce.hold_is_brief(t.kind)
 			THEN 'blocked_by_outage' ELSE 'blocked_by_hold' END
+		    WHEN u.refusal IS NOT NULL THEN 'blocked_by_outage'
 		    WHEN t.wait_cause = 'no_price' THEN 'blocked_without_price'
 		    WHEN (SELECT b.by_host FROM payonce.budget b WHERE b.name = t.wait_budget)
 			= 'payonce run' THEN 'blocked_by_run_limit'
@@ -108,8 +124,9 @@ BEGIN
 		  JOIN payonce.generation_task t ON t.id = c.task_id
 		  LEFT JOIN LATERAL payonce.call_hold(t.kind, c.client) h
 		    ON h.reason IS NOT NULL AND NOT payonce.is_probe(t.id)
+		  LEFT JOIN payonce.unreached_refusal(c, t) u(refusal) ON t.reason IS DISTINCT FROM 'budget'
 		 WHERE c.id = ANY (p_calls) AND (t.status = 'PENDING') IS TRUE
-		   AND CASE WHEN h.reason IS NOT NULL OR t.reason = 'budget'
+		   AND CASE WHEN num_nonnulls(h.reason, u.refusal) > 0 OR t.reason = 'budget'
 			THEN NOT payonce.outlasts_hold(c, t.kind) END
 		   FOR NO KEY UPDATE OF t SKIP LOCKED
 	LOOP
@@ -150,7 +167,8 @@ DECLARE
 BEGIN
 	SELECT array_agg(c.id) FILTER (WHERE t.status = 'OUTCOME_UNKNOWN'),
 	    array_agg(c.id) FILTER (WHERE t.status = 'PENDING'),
-	    bool_or(t.reason = 'budget') OR EXISTS (SELECT FROM payonce.kind_hold)
+	    bool_or(t.reason = 'budget') OR EXISTS (SELECT FROM payonce.kind_hold
+		UNION ALL SELECT FROM payonce.outage o WHERE o.class = 'unreached')
 	  INTO v_parked, v_pending, v_may_block
 	  FROM payonce.call c JOIN payonce.generation_task t ON t.id = c.task_id
 	 WHERE c.id = ANY (p_calls);

@@ -4,11 +4,6 @@
 -- computed from the present state, so a finding goes with its cause.  Nothing here walks over the
 -- ended tasks.  The columns of the type payonce.finding are described at findings().
 
--- Its hosts come and go with its commands, so a missing host is no fault there.
-CREATE OR REPLACE FUNCTION payonce.is_private() RETURNS boolean
-LANGUAGE sql STABLE
-RETURN (pg_catalog.current_setting('payonce.is_private', true) = 'on') IS TRUE;
-
 -- Whether a hold stays until `payonce release`.
 CREATE OR REPLACE FUNCTION payonce.needs_release(h payonce.kind_hold) RETURNS boolean
 LANGUAGE plpgsql STABLE SECURITY DEFINER
@@ -43,16 +38,6 @@ BEGIN
 	END IF;
 	RETURN coalesce((SELECT f.label FROM payonce.batch_folder f
 	    WHERE f.guest = payonce.guest_of(p_kind) ORDER BY f.job_id DESC LIMIT 1), p_kind);
-END $$;
-
--- The ids of a kind's newest tasks with a status.  Only task_found has this order.
-CREATE OR REPLACE FUNCTION payonce.newest_tasks(p_kind text, p_status payonce.task_status,
-    p_limit int) RETURNS bigint[]
-LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	RETURN ARRAY(SELECT t.id FROM payonce.generation_task t
-	    WHERE t.kind = ANY (ARRAY[p_kind]) AND t.status = p_status
-	    ORDER BY t.kind DESC, t.status DESC, t.id DESC LIMIT p_limit);
 END $$;
 
 CREATE OR REPLACE FUNCTION payonce.host_findings() RETURNS SETOF payonce.finding
@@ -234,54 +219,90 @@ BEGIN
 	    WHERE t.id = ANY ((SELECT payonce.newest_tasks(p_kind, 'SUCCEEDED', 20)
 		|| payonce.newest_tasks(p_kind, 'SUBMITTED', 100))::bigint[])
 	      AND CASE
-		WHEN p_request = 'submit' THEN t.submit_started_at > p_since
+		WHEN p_request = 'look-up' THEN t.submit_started_at > p_since
 		WHEN t.status = 'SUCCEEDED' THEN t.finished_at > p_since
 		-- A younger task may not have been polled yet.
 		ELSE p_request = 'poll' AND t.submitted_at < now() - interval '1 minute'
 		    AND t.last_error IS NULL AND t.result IS NULL END);
 END $$;
 
--- Requests that have failed for a minute, in which no other task got through.  A rate limit is
--- no fault, and a hold explains the submissions of its kind.
+-- Free refusals that have lasted.  Other outages hold their kind, and are found as holds.
+CREATE OR REPLACE FUNCTION payonce.outage_findings() RETURNS SETOF payonce.finding
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT DISTINCT ON (o.kind) 'vendor', o.kind, true, o.since, NULL::bigint,
+	    format(CASE o.class WHEN 'unsent' THEN 'no order of kind %s can be sent'
+		ELSE 'the vendor takes no order of kind %s' END, payonce.kind_label(o.kind)),
+	    concat('Model ' || nullif(o.model, '') || ': ', payonce.outage_text(o), ': ' || left(o.detail, 300)),
+	    CASE o.class WHEN 'unsent' THEN 'read the log of payonced'
+		ELSE 'check the vendor''s status and account, and the network' END
+		|| '; payonce keeps trying, and buys nothing twice. To see what waits',
+	    'payonce list --kind ' || payonce.shell_word(payonce.configured_kind(o.kind))
+	  FROM payonce.outage o
+	 WHERE o.model <> '*' AND payonce.is_recent(o.last_at)
+	   AND o.last_at >= o.since + (payonce.health_rules()).finding_after
+	   AND EXISTS (SELECT FROM payonce.alive_hosts() h WHERE h.kinds ? o.kind)
+	   AND o.kind NOT IN (SELECT h.kind FROM payonce.kind_hold h)
+	 ORDER BY o.kind, o.since;
+END $$;
+
+-- Free requests about sent tasks that have failed for a minute, in which no other task got through.
+-- A hold explains the look-ups of its kind.
 CREATE OR REPLACE FUNCTION payonce.vendor_findings() RETURNS SETOF payonce.finding
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	v_stopped payonce.stopped := payonce.stopped_work();
 BEGIN
 	RETURN QUERY WITH failure AS (
-		SELECT t.kind, t.id, t.last_error AS error, t.last_error_at AS since, CASE
-		    WHEN t.last_error ~ '^(poll|result): ' THEN 'poll'
-		    WHEN t.last_error ~ '^download: ' THEN 'download'
-		    WHEN t.last_error !~ '^cancel: |: http 429' THEN 'submit' END AS request
+		SELECT t.kind, t.id, t.last_error AS error, t.last_error_at AS since,
+		    replace(payonce.failed_request(t.last_error), 'result', 'poll') AS request
 		  FROM payonce.generation_task t
 		 WHERE t.last_error IS NOT NULL AND t.finished_at IS NULL
 		   AND (t.last_error_at < now() - interval '1 minute' AND t.parked_at IS NULL
-		   AND t.provider IS NOT NULL AND t.is_id_unconfirmed IS NOT TRUE
-		   AND t.reason IS DISTINCT FROM 'budget'
-		   AND NOT payonce.is_stopped(t, v_stopped)) IS TRUE
-		UNION ALL
-		-- A gateway's callers leave sooner, but the pause stays.
-		SELECT p.kind, NULL, p.detail, p.told_at, 'submit' FROM payonce.kind_pause p
-		 WHERE p.reason IN ('unreached') AND p.until_at > now() - interval '30 seconds'
-		   AND (p.told_at < now() - interval '1 minute'
-		    OR p.until_at > p.at + interval '30 seconds')),
+		   AND t.submit_started_at IS NOT NULL AND t.is_id_unconfirmed IS NOT TRUE
+		   AND NOT payonce.is_stopped(t, v_stopped)) IS TRUE),
 	trouble AS MATERIALIZED (
-		SELECT f.kind, f.request, count(f.id) AS tasks, min(f.id) AS task,
+		SELECT f.kind, f.request, count(*) AS tasks, min(f.id) AS task,
 		    min(f.since) AS since, max(f.since) AS latest,
 		    (array_agg(f.error ORDER BY f.id))[1] AS error
-		  FROM failure f WHERE f.request IS NOT NULL GROUP BY f.kind, f.request)
-	SELECT 'vendor', r.kind, true, r.since, r.tasks, format(CASE r.request
-		WHEN 'submit' THEN 'the vendor takes no order of kind %s'
-		WHEN 'poll' THEN 'every poll of kind %s fails'
-		ELSE 'every download of kind %s fails' END, payonce.kind_label(r.kind)),
+		  FROM failure f WHERE f.request IN ('poll', 'download', 'look-up')
+		 GROUP BY f.kind, f.request)
+	SELECT 'vendor', r.kind, true, r.since, r.tasks,
+	    format('every %s of kind %s fails', r.request, payonce.kind_label(r.kind)),
 	    concat('Task ' || r.task || ': ', left(r.error, 300)),
 	    'check the vendor''s status and account, and the network; payonce keeps trying, and '
 	    'buys nothing twice. To see what waits',
 	    'payonce list --kind ' || payonce.shell_word(payonce.configured_kind(r.kind))
 	  FROM trouble r
 	 WHERE EXISTS (SELECT FROM payonce.alive_hosts() h WHERE h.kinds ? r.kind)
-	   AND (r.request <> 'submit' OR r.kind NOT IN (SELECT h.kind FROM payonce.kind_hold h))
+	   AND (r.request <> 'look-up' OR r.kind NOT IN (SELECT h.kind FROM payonce.kind_hold h))
 	   AND NOT payonce.has_worked(r.kind, r.request, r.latest);
+END $$;
+
+-- Steps of the last hour that have expired in a row.  One that is sent between them breaks the row,
+-- and a customer's own limit does its job.  An outage or a hold has a finding of its own.
+CREATE OR REPLACE FUNCTION payonce.expiry_findings() RETURNS SETOF payonce.finding
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT 'expiring', k.kind, true, s.since, s.tasks,
+	    format('%s steps of kind %s have expired in a row', s.tasks, payonce.kind_label(k.kind)),
+	    format('Task %s: %s', l.id, l.detail),
+	    CASE l.expiry_cause
+		WHEN 'backlog' THEN 'raise the kind''s concurrency, or the steps'' start_within'
+		WHEN 'rate_limit' THEN 'ask the vendor for a higher rate limit, or raise the steps'' start_within'
+		ELSE 'remove the cause, and retry them' END || '. To see the latest',
+	    'payonce show ' || l.id
+	  FROM payonce.kind k, LATERAL (SELECT max(n) FROM unnest(
+		payonce.newest_tasks(k.kind, 'SUCCEEDED', 1) || payonce.newest_tasks(k.kind, 'SUBMITTED', 1)) n) w(worked),
+	       LATERAL (SELECT count(*) AS tasks, min(t.finished_at) AS since, max(t.id) AS latest
+		  FROM payonce.generation_task t
+		 WHERE t.id = ANY ((SELECT payonce.newest_tasks(k.kind, 'FAILED', 100))::bigint[])
+		   AND (t.id > coalesce(w.worked, 0) AND t.expiry_cause <> 'customer_limit'
+		   AND t.finished_at > now() - interval '1 hour') IS TRUE) s
+	  JOIN payonce.generation_task l ON l.id = s.latest
+	 WHERE s.tasks >= (payonce.health_rules()).expiries
+	   AND k.kind NOT IN (SELECT h.kind FROM payonce.kind_hold h
+		UNION ALL SELECT f.subject FROM payonce.outage_findings() f);
 END $$;
 
 -- The failures of the last hour since a kind's newest success, without those that the order
@@ -414,7 +435,9 @@ BEGIN
 		UNION ALL SELECT * FROM payonce.restore_findings()
 		UNION ALL SELECT * FROM payonce.stranded_findings()
 		UNION ALL SELECT * FROM payonce.hold_findings()
+		UNION ALL SELECT * FROM payonce.outage_findings()
 		UNION ALL SELECT * FROM payonce.vendor_findings()
+		UNION ALL SELECT * FROM payonce.expiry_findings()
 		UNION ALL SELECT * FROM payonce.failure_findings()
 		UNION ALL SELECT * FROM payonce.limit_findings()
 		UNION ALL SELECT * FROM payonce.parked_findings()) f

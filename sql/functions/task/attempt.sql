@@ -173,6 +173,7 @@ BEGIN
 		t.progress_note := NULL;
 		t.progress_code := NULL;
 	END IF;
+	t.expiry_cause := CASE WHEN t.reason = 'expired' THEN t.expiry_cause END;
 	-- Nothing that a worker writes late can undo a parking, or its end.
 	IF t.lease_owner IS NULL AND t.status <> m.from_status
 	    AND 'OUTCOME_UNKNOWN' IN (t.status, m.from_status) THEN
@@ -185,7 +186,7 @@ BEGIN
 	   SET (status, reason, detail, last_error, dedupe_key, run_at, due, start_by, requeues,
 		max_attempts, files_host, lease_owner, lease_token, lease_expires_at,
 		cancel_requested_at, parked_at, finished_at, updated_at, progress_note, progress_code,
-		provider, model, follows_kind, currency,
+		expiry_cause, provider, model, follows_kind, currency,
 		attempt, own_id, cost_estimated, cost_bound, is_guess, cost_source, cost_expected,
 		expected_currency, tariff, cost_announced, cost_provisional, cost_uncorrected,
 		submit_started_at, mark_token, send_until, key_digest, idempotency_key,
@@ -195,7 +196,7 @@ BEGIN
 	     = (t.status, t.reason, t.detail, t.last_error, t.dedupe_key, t.run_at, t.due, t.start_by, t.requeues,
 		t.max_attempts, t.files_host, t.lease_owner, t.lease_token, t.lease_expires_at,
 		t.cancel_requested_at, t.parked_at, t.finished_at, v_now, t.progress_note, t.progress_code,
-		t.provider, t.model, t.follows_kind, t.currency,
+		t.expiry_cause, t.provider, t.model, t.follows_kind, t.currency,
 		t.attempt, t.own_id, t.cost_estimated, t.cost_bound, t.is_guess, t.cost_source, t.cost_expected,
 		t.expected_currency, t.tariff, t.cost_announced, t.cost_provisional, t.cost_uncorrected,
 		t.submit_started_at, t.mark_token, t.send_until, t.key_digest, t.idempotency_key,

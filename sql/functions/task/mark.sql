@@ -15,6 +15,16 @@ BEGIN
 		THEN (payonce.send_refusal(t)).reason IS NOT NULL END);
 END $$;
 
+-- Whether the task's kind is held, so that a request would probably be lost.  Any host may have
+-- claimed the task before the hold, and then returns it unsent.
+CREATE OR REPLACE FUNCTION payonce.is_held_back(p_id bigint) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM payonce.kind_hold h
+	    WHERE h.kind = (SELECT t.kind FROM payonce.generation_task t WHERE t.id = p_id)
+	      AND h.reason IN ('breaker', 'results') AND h.probe_task IS DISTINCT FROM p_id);
+END $$;
+
 -- p_over_budget and p_reserved are from reserve().
 CREATE OR REPLACE FUNCTION payonce.write_mark(p_changes payonce.change[],
     p_now timestamptz, p_owner text, p_over_budget bigint[], p_reserved jsonb)
@@ -72,7 +82,7 @@ BEGIN
 	    AND num_nonnulls(c.submit_started_at, c.cancel_requested_at) = 0
 	    AND c.lease_expires_at > clock_timestamp()
 	    AND v_ids IS NOT NULL AND payonce.barrier_floor() = 0
-	    AND payonce.is_sendable(b)) IS NOT TRUE THEN
+	    AND payonce.is_sendable(b) AND NOT payonce.is_held_back(c.id)) IS NOT TRUE THEN
 		RETURN false;
 	END IF;
 	p_change.rows := NULL;

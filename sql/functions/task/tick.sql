@@ -95,13 +95,20 @@ BEGIN
 	IF p_sweeps THEN
 		PERFORM payonce.settle_missed(v_host);
 	END IF;
-	PERFORM payonce.expire_steps(v_host, v_now);
+	IF p_in_flight THEN
+		PERFORM payonce.forget_outages();
+	END IF;
 	DELETE FROM payonce.kind_hold h WHERE h.until_at <= v_now;
 	IF EXISTS (SELECT FROM payonce.kind_hold) THEN
 		PERFORM payonce.settle_probes();
 		PERFORM payonce.settle_result_holds();
 		PERFORM payonce.probe_queues(v_host, p_kinds, v_floor);
 	END IF;
+	-- A step that is due as a probe has been chosen by now.
+	IF v_floor = 0 THEN
+		PERFORM payonce.hasten_steps(v_now);
+	END IF;
+	PERFORM payonce.expire_steps(v_host, v_now);
 	v_moved := payonce.continue_wakeups(1000) + payonce.continue_deferrals(1000);
 	UPDATE payonce.generation_task t SET due = true
 	  FROM (SELECT s.id FROM unnest(p_kinds) AS k(kind)

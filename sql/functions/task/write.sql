@@ -25,7 +25,7 @@ CREATE OR REPLACE FUNCTION payonce.lock_changes(p_changes json,
     OUT changes payonce.change[], OUT busy bigint[], OUT ops text[],
     OUT has_echo boolean, OUT has_request boolean, OUT has_callback boolean,
     OUT has_budgets boolean, OUT has_rechecks boolean, OUT has_missing_fee boolean,
-    OUT has_adopted boolean, OUT steps bigint[])
+    OUT has_adopted boolean, OUT has_holds boolean, OUT has_trouble boolean, OUT steps bigint[])
 LANGUAGE plpgsql AS $$
 DECLARE
 	v_all	payonce.change[];
@@ -35,8 +35,11 @@ DECLARE
 BEGIN
 	SELECT ARRAY(SELECT json_populate_recordset(NULL::payonce.change, p_changes)),
 	    EXISTS (SELECT FROM payonce.budget),
-	    EXISTS (SELECT FROM payonce.recheck r WHERE r.is_open)
-	  INTO v_all, has_budgets, has_rechecks;
+	    EXISTS (SELECT FROM payonce.recheck r WHERE r.is_open),
+	    EXISTS (SELECT FROM payonce.kind_hold h
+		WHERE h.reason IN ('breaker', 'results') OR h.probe_task IS NOT NULL),
+	    EXISTS (SELECT FROM payonce.outage o WHERE o.score > 0)
+	  INTO v_all, has_budgets, has_rechecks, has_holds, has_trouble;
 	-- The budgets' lock is waited for, so it is taken before any row's.
 	IF has_budgets THEN
 		PERFORM payonce.lock_budgets() WHERE EXISTS (SELECT FROM unnest(v_all) a
@@ -59,6 +62,7 @@ BEGIN
 		has_request := has_request OR c.request IS NOT NULL;
 		has_callback := has_callback OR c.callback IS NOT NULL;
 		has_missing_fee := has_missing_fee OR c.missing_fee IS NOT NULL;
+		has_trouble := has_trouble OR c.health <> 'good';
 		has_adopted := has_adopted OR v_row.decided_by IS NOT NULL;
 		IF v_row.step IS NOT NULL AND c.op IN ('mark', 'release') THEN
 			steps := steps || c.id;
@@ -142,9 +146,6 @@ BEGIN
 		PERFORM payonce.settle_soon(p_host, p_ended, NOT p_has_reserved)
 		  WHERE EXISTS (SELECT FROM payonce.task_dep d WHERE d.parent = ANY (p_ended));
 	END IF;
-	IF EXISTS (SELECT FROM payonce.kind_hold h WHERE h.probe_task = ANY (p_won)) THEN
-		PERFORM payonce.settle_probes();
-	END IF;
 	IF 'done' = ANY (p_ops) THEN
 		PERFORM payonce.note_collected(p_ended) WHERE EXISTS (SELECT FROM payonce.missed_result);
 	END IF;
@@ -187,7 +188,7 @@ BEGIN
 		   FROM unnest(v_changes) c WHERE c.lookalikes IS NOT NULL;
 		SELECT payonce.park_for_resend(payonce.judge_found(r.rest)), r.won
 		  INTO v_changes, v_rechecked
-		  FROM payonce.write_rechecks(p_owner, v_changes) r;
+		  FROM payonce.write_rechecks(p_owner, payonce.park_stuck_lookups(v_changes)) r;
 		v_ops := ARRAY(SELECT c.op FROM unnest(v_changes) c);
 	END IF;
 	IF 'done' = ANY (v_ops) THEN
@@ -197,6 +198,10 @@ BEGIN
 	IF 'fail' = ANY (v_ops) THEN
 		v_changes := payonce.judge_failures(v_changes);
 		v_ops := ARRAY(SELECT c.op FROM unnest(v_changes) c);
+	END IF;
+	IF v_list.has_holds AND 'mark' = ANY (v_ops) THEN
+		v_changes := ARRAY(SELECT c FROM unnest(v_changes) c
+		    WHERE c.op <> 'mark' OR NOT payonce.is_held_back(c.id));
 	END IF;
 	-- A replaced step loses its mark, and is withdrawn once its host has released it.
 	IF v_list.steps IS NOT NULL THEN
@@ -250,6 +255,13 @@ BEGIN
 	END IF;
 
 	-- 5. Steps that follow a transition.
+	IF v_list.has_trouble THEN
+		PERFORM payonce.note_responses(v_host, v_changes, v_made);
+	END IF;
+	IF v_list.has_holds THEN
+		PERFORM payonce.settle_probes()
+		  WHERE EXISTS (SELECT FROM payonce.kind_hold h WHERE h.probe_task = ANY (v_won));
+	END IF;
 	IF v_replaced <> '{}' THEN
 		PERFORM payonce.withdraw(v_replaced);
 	END IF;

@@ -34,7 +34,8 @@ async function shows(pattern) {
 async function refusedConnections() {
 	await outage("refuse");
 	const task = order({ prompt: "the only order" });
-	await keepFailing([task]);
+	await until("the outage", () => sql("SELECT count(since) FROM payonce.outage") === "1");
+	sql("UPDATE payonce.outage SET since = since - interval '20 seconds'");
 	await shows(/the vendor takes no order of kind image/);
 	await outage("off");
 	await reaches(task, "SUCCEEDED");

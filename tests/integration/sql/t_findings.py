@@ -16,7 +16,7 @@ ALIVE = """SELECT payonce.host_seen('a', 'box', 7, '1', '{"clip": 1, "webhook-sh
 def setUpModule():
     global db
     db = job_rig.start()
-    db.execute("UPDATE payonce.kind SET events = NULL")
+    db.execute("UPDATE payonce.kind SET events = NULL, breaker = 3")
 
 
 def payonce(*words):
@@ -66,7 +66,7 @@ def report(task, request, error):
 class Case(TestCase):
     def setUp(self):
         lose()
-        for table in "kind_hold", "kind_pause", "alert", "budget", "host", "spend_day", "spend_total":
+        for table in "kind_hold", "outage", "alert", "budget", "host", "spend_day", "spend_total":
             db.execute(f"DELETE FROM payonce.{table}")
         db.execute(ALIVE)
         self.assertEqual(findings(), [])
@@ -139,24 +139,23 @@ class Vendors(Case):
         succeed(good)
         self.assertEqual(findings(), [])
 
-    def test_refused_submissions_but_no_rate_limit(self):
-        task = start()
-        report(task, "submit", "http 429: slow down")
-        let_pass("5 minutes")
-        self.assertEqual(findings(), [])
-        report(task, "submit", "http 402: no money")
+    def test_refused_connections_whose_callers_have_left(self):
+        for _ in range(4):
+            self.assertEqual(findings(), [])
+            db.execute("UPDATE payonce.outage SET since = since - interval '21 seconds'")
+            task = start()
+            write(task, "release", reason="connect_failed", health="unreached")
+            db.execute("SELECT payonce.cancel(%s::bigint)", task["id"])
         self.shows("vendor", "the vendor takes no order of kind clip")
-        send()
+        write(start(), "reject", reason="http_422", health="good")
         self.assertEqual(findings(), [])
 
-    def test_refused_connections_whose_callers_have_left(self):
-        pause = "SELECT payonce.pause_model('a', 'clip', 'unreached', 'connection refused', %s, '')"
-        db.execute(pause, 2000)
-        self.assertEqual(findings(), [])
-        db.execute(pause, 60000)
-        self.shows("vendor", "the vendor takes no order of kind clip")
-        db.execute(pause, 0)
-        self.assertEqual(findings(), [])
+    def test_expiries(self):
+        for _ in range(5):
+            order({"steps": {"a": {"kind": "clip", "input": {}, "start_within": 30}}}, None)
+        db.execute("UPDATE payonce.generation_task SET start_by = now()")
+        db.execute("SELECT count(*) FROM payonce.tick('a', '{clip}', false, '{}')")
+        self.shows("expiring", "5 steps of kind clip have expired in a row")
 
 
 class Failures(Case):

@@ -68,35 +68,19 @@ START_TEST(wrong_configuration_waits_longest)
 }
 END_TEST
 
-START_TEST(breaker_opens_at_its_number)
+START_TEST(lost_responses_count_in_a_row)
 {
 	struct brake h = { .ambiguous = 0 };
 	int64_t delay = -1;
 
-	ck_assert(!brake_note(&h, BRAKE_AMBIGUOUS, 3, -1, at(0), &delay));
-	ck_assert(!brake_note(&h, BRAKE_AMBIGUOUS, 3, -1, at(0), &delay));
-	ck_assert(brake_note(&h, BRAKE_AMBIGUOUS, 3, -1, at(0), &delay));
+	brake_note(&h, BRAKE_AMBIGUOUS, -1, at(0), &delay);
+	brake_note(&h, BRAKE_AMBIGUOUS, -1, at(0), &delay);
 	ck_assert_int_eq(delay, 0);
-	brake_reset(&h);
-	/* 0 switches it off */
-	ck_assert(!brake_note(&h, BRAKE_AMBIGUOUS, 0, -1, at(0), &delay));
-}
-END_TEST
-
-START_TEST(breaker_needs_a_row)
-{
-	struct brake h = { .ambiguous = 0 };
-	int64_t delay = -1;
-
-	(void)brake_note(&h, BRAKE_AMBIGUOUS, 3, -1, at(0), &delay);
-	(void)brake_note(&h, BRAKE_AMBIGUOUS, 3, -1, at(0), &delay);
 	/* our own crash neither counts nor forgives */
-	ck_assert(!brake_note(&h, BRAKE_NEUTRAL, 3, -1, at(0), &delay));
+	brake_note(&h, BRAKE_NEUTRAL, -1, at(0), &delay);
 	ck_assert_uint_eq(h.ambiguous, 2);
-	ck_assert(!brake_note(&h, BRAKE_ANSWERED, 3, -1, at(0), &delay));
-	ck_assert(!brake_note(&h, BRAKE_AMBIGUOUS, 3, -1, at(0), &delay));
-	ck_assert(!brake_note(&h, BRAKE_AMBIGUOUS, 3, -1, at(0), &delay));
-	ck_assert(brake_note(&h, BRAKE_AMBIGUOUS, 3, -1, at(0), &delay));
+	brake_note(&h, BRAKE_ANSWERED, -1, at(0), &delay);
+	ck_assert_uint_eq(h.ambiguous, 0);
 }
 END_TEST
 
@@ -105,7 +89,7 @@ START_TEST(retry_after_is_kept)
 	struct brake h = { .ambiguous = 0 };
 	int64_t delay = -1;
 
-	ck_assert(!brake_note(&h, BRAKE_THROTTLED, 3, 7000, at(0), &delay));
+	brake_note(&h, BRAKE_THROTTLED, 7000, at(0), &delay);
 	ck_assert_int_eq(delay, 7000);
 	ck_assert(brake_is_paused(&h, at(6999)));
 	ck_assert(!brake_is_paused(&h, at(7000)));
@@ -119,20 +103,20 @@ START_TEST(backoff_doubles_to_a_minute)
 	int i = 0;
 
 	for (i = 0; i < 40; i++) {
-		(void)brake_note(&h, BRAKE_THROTTLED, 3, -1, at(now), &delay);
+		brake_note(&h, BRAKE_THROTTLED, -1, at(now), &delay);
 		/* a short outage ends in a short pause */
 		if (want > 3000 && want > now / 6)
 			want = now / 6 > 3000 ? now / 6 : 3000;
 		ck_assert_int_eq(delay, want);
 		/* a burst within the pause is one step */
-		(void)brake_note(&h, BRAKE_THROTTLED, 3, -1, at(now), &delay);
+		brake_note(&h, BRAKE_THROTTLED, -1, at(now), &delay);
 		ck_assert_int_eq(delay, want);
 		now += delay + 1;
 		want = want * 2 > 60000 ? 60000 : want * 2;
 	}
 	ck_assert_int_eq(delay, 60000);
-	(void)brake_note(&h, BRAKE_ANSWERED, 3, -1, at(now), &delay);
-	(void)brake_note(&h, BRAKE_UNSENT, 3, -1, at(now), &delay);
+	brake_note(&h, BRAKE_ANSWERED, -1, at(now), &delay);
+	brake_note(&h, BRAKE_UNSENT, -1, at(now), &delay);
 	ck_assert_int_eq(delay, 1000);
 }
 END_TEST
@@ -142,8 +126,8 @@ START_TEST(late_answer_ends_no_pause)
 	struct brake h = { .ambiguous = 0 };
 	int64_t delay = -1;
 
-	(void)brake_note(&h, BRAKE_THROTTLED, 3, 5000, at(0), &delay);
-	(void)brake_note(&h, BRAKE_ANSWERED, 3, -1, at(100), &delay);
+	brake_note(&h, BRAKE_THROTTLED, 5000, at(0), &delay);
+	brake_note(&h, BRAKE_ANSWERED, -1, at(100), &delay);
 	ck_assert(brake_is_paused(&h, at(4000)));
 }
 END_TEST
@@ -158,8 +142,7 @@ main(void)
 	tcase_add_test(tc, one_task_forgets);
 	tcase_add_test(tc, deaths_that_do_not_count);
 	tcase_add_test(tc, wrong_configuration_waits_longest);
-	tcase_add_test(tc, breaker_opens_at_its_number);
-	tcase_add_test(tc, breaker_needs_a_row);
+	tcase_add_test(tc, lost_responses_count_in_a_row);
 	tcase_add_test(tc, retry_after_is_kept);
 	tcase_add_test(tc, backoff_doubles_to_a_minute);
 	tcase_add_test(tc, late_answer_ends_no_pause);

@@ -1,10 +1,10 @@
 -- breaker.sql - how the holds for an outage or a refused account end.
 --
 -- A host repeats two free requests, the check: the provider's key check, and a GET of
--- the paid URL.  If the check has failed and then passes, the hold ends.  But it may
--- pass while paid requests fail.  So after a cool-down one task, the probe, may also be
+-- the paid URL.  If the check has failed and then passes often enough, the hold ends.  But it
+-- may pass while paid requests fail.  So after a cool-down one task, the probe, may also be
 -- claimed in spite of the hold: a new gateway call, or a queued task.  Probes
--- rotate, so that one bad request cannot keep the hold.
+-- rotate, so that one bad request cannot keep the hold.  health.sql has the numbers.
 -- Other holds are never probed.
 
 -- Carriers (task/vendor_batch/grouping.sql) have the settings of their rows' kind.
@@ -23,18 +23,23 @@ END $$;
 
 -- When the next probe may start; NULL: not now.  A gateway call waits a fifth of the hold's
 -- age, so that callers are served soon after an outage.  A queued task can wait, and a probe
--- may park it, so it waits the whole age.  A configured cool-down doubles with each failed
--- probe instead.
+-- may park it, so it waits the outage's whole age.  A configured cool-down doubles with each
+-- failed probe instead.
 CREATE OR REPLACE FUNCTION payonce.probe_due_at(h payonce.kind_hold, p_is_call boolean)
 RETURNS timestamptz LANGUAGE plpgsql AS $$
 DECLARE
 	v_last	timestamptz := coalesce(h.probe_failed_at, h.since);
 	v_wait	interval := greatest('3 seconds', (v_last - h.since) / 5);
-	v_is_down boolean := h.check_fails OR (h.url_fails AND NOT p_is_call);
+	v_is_down boolean := CASE WHEN p_is_call THEN h.check_fails AND NOT h.check_flickers
+		    ELSE h.check_fails OR h.url_fails END;
+	v_age	interval := v_last - least(h.since, (SELECT o.since FROM payonce.outage o
+		    WHERE o.kind = h.kind AND o.model = '*' AND o.class <> 'silent'));
 	v_set	int;
 BEGIN
 	IF NOT payonce.is_probed(h.reason) OR h.probe_task IS NOT NULL THEN
 		RETURN NULL;
+	ELSIF h.passed_probes > 0 THEN
+		RETURN v_last;
 	ELSIF h.reason = 'account' THEN
 		-- Nothing more is bought while the key cannot fetch results.
 		RETURN CASE WHEN NOT EXISTS (SELECT FROM payonce.generation_task t
@@ -48,8 +53,8 @@ BEGIN
 	    WHEN v_set IS NOT NULL
 	    THEN nullif(v_set, 0) * 2 ^ least(h.failed_probes, 6) * interval '1 second'
 	    WHEN p_is_call THEN least(v_wait, '10 minutes')
-	    WHEN v_is_down THEN greatest('10 seconds', v_last - h.since)
-	    ELSE greatest('10 seconds', least(v_last - h.since, '5 minutes')) END;
+	    WHEN v_is_down THEN greatest('10 seconds', v_age)
+	    ELSE greatest('10 seconds', least(v_age, '5 minutes')) END;
 	-- The check itself may be what is broken.
 	RETURN v_last + v_wait + CASE WHEN v_is_down THEN '10 minutes' ELSE interval '0' END;
 END $$;
@@ -71,8 +76,20 @@ BEGIN
 		+ nullif(k.breaker_cooldown_s, 0) * interval '1 second')));
 END $$;
 
--- True for the one host that is to check this kind now.
-CREATE OR REPLACE FUNCTION payonce.take_check(p_kind text) RETURNS boolean
+-- How many checks in a row must pass to end the hold h.  One that has never failed shows nothing.
+CREATE OR REPLACE FUNCTION payonce.passes_needed(h payonce.kind_hold) RETURNS int
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	RETURN CASE
+	    WHEN h.reason <> 'breaker' OR NOT (h.check_fails OR h.url_fails) THEN 1
+	    WHEN h.failed_checks >= (payonce.health_rules()).steady_checks THEN 1
+	    ELSE (payonce.health_rules()).passing_checks END;
+END $$;
+
+-- For the one host that is to check this kind now: how often a passing check is repeated, and
+-- whether it includes the paid URL.  That URL does not keep a hold once a failing key check passes
+-- again, since a server may answer every such GET with an error.  Other hosts get NULL.
+CREATE OR REPLACE FUNCTION payonce.take_check(p_kind text, OUT checks int, OUT checks_url boolean)
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
@@ -82,31 +99,41 @@ BEGIN
 		WHERE h.kind = p_kind AND payonce.ends_by_itself(h)
 		  AND (h.checked_at + least((h.checked_at - h.since) / 25,
 		    '30 seconds') > clock_timestamp()) IS NOT TRUE
-		  FOR UPDATE SKIP LOCKED);
-	RETURN FOUND;
+		  FOR UPDATE SKIP LOCKED)
+	RETURNING payonce.passes_needed(u), NOT u.check_fails INTO checks, checks_url;
 END $$;
 
--- p_result is that of the key check: 'ok', 'refused' or 'down' (no response, or a 5xx).
--- The paid URL says nothing about an account.  Nor does it keep a hold once a failing key check
--- passes again, since a server may answer every such GET with an error.
-CREATE OR REPLACE FUNCTION payonce.note_check(p_kind text, p_result text, p_url_fails boolean)
+-- Takes a worker's last check, and the number of its checks that passed.  p_result is that of the
+-- key check: 'ok', 'refused' or 'down' (no response, or a 5xx).  The paid URL says nothing about
+-- an account.
+CREATE OR REPLACE FUNCTION payonce.note_check(p_kind text, p_result text, p_url_fails boolean,
+    p_passes int)
 RETURNS void LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 DECLARE
-	h	payonce.kind_hold;
+	h		payonce.kind_hold;
+	v_key_fails	boolean;
+	v_fails		boolean;
 BEGIN
 	SELECT * INTO h FROM payonce.kind_hold u
 	 WHERE u.kind = p_kind AND payonce.is_probed(u.reason) FOR UPDATE;
-	IF p_result = (CASE h.reason WHEN 'breaker' THEN 'down'
-	    WHEN 'account' THEN 'refused' END) THEN
-		UPDATE payonce.kind_hold u SET check_fails = true
-		 WHERE u.kind = p_kind;
-	ELSIF h.reason = 'breaker' AND p_url_fails AND NOT h.check_fails THEN
-		UPDATE payonce.kind_hold u SET url_fails = true WHERE u.kind = p_kind;
-	ELSIF (h.check_fails OR h.url_fails) AND p_result <> 'down' THEN
-		PERFORM payonce.release_kind(p_kind, 'a free request');
+	IF NOT FOUND OR (h.reason = 'account' AND p_result = 'down') THEN
+		RETURN;
 	END IF;
+	v_key_fails := p_result = CASE h.reason WHEN 'breaker' THEN 'down' ELSE 'refused' END;
+	v_fails := v_key_fails OR (h.reason = 'breaker' AND p_url_fails AND NOT h.check_fails);
+	IF NOT v_fails AND (h.check_fails OR h.url_fails)
+	    AND greatest(p_passes, 1) >= payonce.passes_needed(h) THEN
+		PERFORM payonce.release_kind(p_kind, 'a free request');
+		RETURN;
+	END IF;
+	UPDATE payonce.kind_hold u
+	   SET check_fails = u.check_fails OR v_key_fails,
+	       url_fails = u.url_fails OR (v_fails AND NOT v_key_fails),
+	       check_flickers = p_passes > 0,
+	       failed_checks = CASE WHEN p_passes = 0 THEN u.failed_checks + 1 END
+	 WHERE u.kind = p_kind;
 END $$;
 
 CREATE OR REPLACE FUNCTION payonce.is_probe(p_task bigint) RETURNS boolean
@@ -136,7 +163,21 @@ BEGIN
 	RETURN true;
 END $$;
 
--- An accepted probe lifts the hold.  One that was parked, lost its response or
+-- Whether the hold h outlasts its accepted probe.  A caller waits beside a gateway call, so one of
+-- those is enough, as is one with nothing else to try.
+CREATE OR REPLACE FUNCTION payonce.needs_next_probe(h payonce.kind_hold) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN h.reason = 'breaker' AND h.passed_probes + 1 < (payonce.health_rules()).passing_probes
+	    AND payonce.ends_by_itself(h)
+	    AND NOT EXISTS (SELECT FROM payonce.call c WHERE c.task_id = h.probe_task)
+	    AND EXISTS (SELECT FROM payonce.outage o
+		WHERE o.kind = h.kind AND o.model = '*' AND o.since IS NOT NULL)
+	    AND EXISTS (SELECT FROM payonce.generation_task t
+		WHERE t.kind = h.kind AND t.status = 'PENDING' AND t.due);
+END $$;
+
+-- Accepted probes lift the hold.  One that was parked, is overdue, lost its response or
 -- went back to the queue has failed.  One that was canceled or rejected says
 -- nothing about the outage, so the next may start at once.
 CREATE OR REPLACE FUNCTION payonce.settle_probes() RETURNS void
@@ -144,23 +185,26 @@ LANGUAGE plpgsql AS $$
 DECLARE
 	v	record;
 BEGIN
-	FOR v IN SELECT h.kind, t.id, t.status, t.lease_expires_at,
+	FOR v IN SELECT h AS hold, h.kind, t.id, t.status, t.lease_expires_at,
 		    t.lease_token IS DISTINCT FROM h.probe_token AS was_claimed,
-		    t.due
+		    t.due, payonce.is_overdue(t)
 		  FROM payonce.kind_hold h
 		  LEFT JOIN payonce.generation_task t ON t.id = h.probe_task
 		 WHERE payonce.is_probed(h.reason) AND h.probe_task IS NOT NULL
 		   FOR UPDATE OF h SKIP LOCKED
 	LOOP
-		IF v.status IN ('SUBMITTED', 'SUCCEEDED') THEN
+		IF v.status IN ('SUBMITTED', 'SUCCEEDED') AND payonce.needs_next_probe(v.hold) THEN
+			UPDATE payonce.kind_hold h SET probe_task = NULL,
+			    passed_probes = h.passed_probes + 1 WHERE h.kind = v.kind;
+		ELSIF v.status IN ('SUBMITTED', 'SUCCEEDED') THEN
 			PERFORM payonce.release_kind(v.kind,
 			    format('probe (task %s)', v.id));
-		ELSIF v.status = 'OUTCOME_UNKNOWN'
+		ELSIF v.status = 'OUTCOME_UNKNOWN' OR v.is_overdue
 		    OR v.lease_expires_at < 'infinity'
 		    OR (v.status = 'PENDING' AND (v.was_claimed OR NOT v.due))
 		THEN
 			UPDATE payonce.kind_hold h SET probe_task = NULL,
-			    failed_probes = h.failed_probes + 1,
+			    failed_probes = h.failed_probes + 1, passed_probes = 0,
 			    probe_failed_at = clock_timestamp()
 			 WHERE h.kind = v.kind;
 		ELSIF (v.status IN ('PENDING', 'RUNNING')) IS NOT TRUE THEN
@@ -210,7 +254,7 @@ BEGIN
 		    SELECT q.id FROM (
 			SELECT t.id, t.files_host, t.priority, t.turn,
 			       -- when it was last tried; NULL: never
-			       CASE WHEN t.attempt > 1 OR t.reason <> 'not_started'
+			       CASE WHEN t.attempt > 1 OR t.reason NOT IN ('not_started', 'mark_lost')
 				THEN t.updated_at END AS tried_at
 			  FROM payonce.generation_task t
 			 WHERE t.kind = h.kind AND t.files_host IN ('', p_host)

@@ -45,6 +45,7 @@ BEGIN
 	INSERT INTO payonce.kind_event (kind, action, reason, detail, actor)
 	VALUES (v.kind, 'released', v.reason, v.detail,
 	    coalesce(release_kind.actor, session_user));
+	PERFORM payonce.note_switch(v.kind) WHERE v.reason = 'breaker';
 	PERFORM pg_notify('payonce_new', v.kind);
 	PERFORM payonce.recheck_idle(ARRAY(SELECT t.id FROM payonce.generation_task t
 	    WHERE t.kind = v.kind AND t.status = 'OUTCOME_UNKNOWN'

@@ -57,18 +57,29 @@ CREATE OR REPLACE FUNCTION payonce.hold_kind(p_host text, p_kind text, p_reason 
 LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
+DECLARE
+	v_is_relapse	boolean := false;
 BEGIN
 	IF p_reason = 'breaker' AND payonce.run_retries_itself(p_kind) THEN
 		RETURN;
 	END IF;
-	INSERT INTO payonce.kind_hold (kind, reason, detail, by_host)
-	VALUES (p_kind, p_reason, p_detail, p_host)
+	INSERT INTO payonce.kind_hold (kind, reason, detail, by_host, failed_checks)
+	VALUES (p_kind, p_reason, p_detail, p_host, 0)
 	ON CONFLICT (kind) DO NOTHING;
-	IF FOUND THEN
-		INSERT INTO payonce.kind_event (kind, action, reason, detail,
-		    actor)
-		VALUES (p_kind, 'held', p_reason, p_detail, p_host);
+	IF NOT FOUND THEN
+		RETURN;
 	END IF;
+	IF p_reason = 'breaker' THEN
+		v_is_relapse := payonce.note_switch(p_kind);
+		UPDATE payonce.kind_hold h SET failed_checks = NULL WHERE h.kind = p_kind AND v_is_relapse;
+		-- The supervisor logs every message that has this code.
+		RAISE INFO 'kind=% held, reason: %; it resumes when the provider accepts requests', p_kind,
+		    concat_ws(': ', p_reason, p_detail) USING ERRCODE = 'PO100';
+	END IF;
+	-- Only 'held' reaches webhooks and alerts.
+	INSERT INTO payonce.kind_event (kind, action, reason, detail, actor)
+	VALUES (p_kind, CASE WHEN v_is_relapse THEN 'held again' ELSE 'held' END, p_reason, p_detail,
+	    p_host);
 END $$;
 
 -- p_ms: how long from now; 0: all pauses of the kind are over.  A provider that
@@ -110,6 +121,17 @@ BEGIN
 	SELECT p_kind, 'paused', p_reason, p_detail, p_host
 	  FROM payonce.kind_pause k
 	 WHERE k.kind = p_kind AND k.owner = p_host AND k.told_at = v_now;
+END $$;
+
+-- The reason of the pause that keeps a task waiting, or NULL.  A pause that has just ended still
+-- counts, since the next try may take that long to fail.
+CREATE OR REPLACE FUNCTION payonce.pause_of(t payonce.generation_task) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT p.reason FROM payonce.kind_pause p JOIN payonce.kind k USING (kind)
+	    WHERE p.kind = t.kind AND p.model IN ('', coalesce(t.model, k.model))
+	      AND p.until_at > now() - interval '5 seconds'
+	    ORDER BY p.until_at DESC LIMIT 1);
 END $$;
 
 -- host_left() for good, by a host that has applied all its receipts.  A copy of

@@ -3,27 +3,49 @@
 -- Its provider accepts requests, so a probe would only buy another lost result.  The parked
 -- tasks are rechecked instead, and the hold lasts until a task succeeds or a person ends it.
 
+-- Whether the input of t may be why its result is lost: a customer has chosen it, at a kind that has
+-- delivered within an hour, or to somebody else.  With p_as_text, that kind must deliver texts.
+CREATE OR REPLACE FUNCTION payonce.is_input_suspect(t payonce.generation_task, p_as_text boolean)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	-- write() must not read the whole history of a kind that has one customer.
+	v_ids	bigint[] := payonce.newest_tasks(t.kind, 'SUCCEEDED', 1000);
+BEGIN
+	RETURN t.customer IS NOT NULL
+	    AND EXISTS (SELECT FROM payonce.generation_task g WHERE g.id = ANY (v_ids)
+		AND (g.finished_at > now() - interval '1 hour'
+		    OR g.customer IS DISTINCT FROM t.customer) IS TRUE)
+	    AND (NOT p_as_text OR EXISTS (SELECT FROM payonce.generation_task g
+		WHERE g.id = v_ids[1] AND g.result->'artifacts' = '[]'));
+END $$;
+
 -- Why a parked task lacks its paid result: 'kind' if the next task would probably lack it too,
 -- 'input' if its own request may be the cause, and NULL if it was parked for something else.
-CREATE OR REPLACE FUNCTION payonce.result_fault(t payonce.generation_task) RETURNS text
+CREATE OR REPLACE FUNCTION payonce.result_fault(t payonce.generation_task, p_host text) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	v_cause	text;
+	v_cause		text;
+	v_is_gone	boolean := t.reason IN ('gone', 'provider_gone');
 BEGIN
 	IF t.provider IS NULL OR num_nonnulls(t.remote_request_id, t.result) = 0 THEN
 		RETURN NULL;
 	END IF;
 	v_cause := payonce.parked_cause(t);
 	RETURN CASE
-	    -- Its files may have expired while payonce was stopped.
-	    WHEN t.result_at > payonce.collect_by(t) THEN NULL
+	    -- Its result may have expired while payonce was stopped.
+	    WHEN coalesce(t.result_at, now()) > payonce.collect_by(t) THEN NULL
+	    WHEN v_is_gone AND t.submit_started_at
+		< (SELECT h.started_at FROM payonce.host h WHERE h.owner = p_host) THEN NULL
+	    -- Another key does not know the requests of the former one.
+	    WHEN v_is_gone AND v_cause <> 'absent' THEN NULL
 	    -- A restore brings back old requests, whose files say nothing about the next one's.
 	    WHEN payonce.has_restored_mark(t)
 		OR t.submit_started_at < (SELECT i.noted_at FROM payonce.newest_incarnation i) THEN NULL
 	    -- The order has asked for its result in the user's own bucket.
 	    WHEN v_cause = 'bucket' THEN NULL
-	    WHEN v_cause = 'too_large' OR t.reason = 'ended_with_nothing' THEN 'input'
-	    WHEN v_cause IN ('foreign_host', 'unreadable') THEN 'kind'
+	    WHEN v_is_gone OR v_cause IN ('too_large', 'foreign_host') OR t.reason = 'ended_with_nothing'
+	    THEN CASE WHEN payonce.is_input_suspect(t, v_cause = 'foreign_host') THEN 'input' ELSE 'kind' END
+	    WHEN v_cause = 'unreadable' THEN 'kind'
 	    WHEN t.reason IN ('artifact_lost', 'not_json', 'results_unreadable') THEN 'kind' END;
 END $$;
 
@@ -38,7 +60,7 @@ BEGIN
 	FOR t IN SELECT * FROM payonce.generation_task g
 	    WHERE g.id = ANY (p_ids) AND (g.status = 'OUTCOME_UNKNOWN') IS TRUE ORDER BY g.kind, g.id
 	LOOP
-		v_fault := payonce.result_fault(t);
+		v_fault := payonce.result_fault(t, p_host);
 		CONTINUE WHEN v_fault IS NULL;
 		INSERT INTO payonce.missed_result
 		VALUES (t.kind, t.id, v_fault = 'input') ON CONFLICT DO NOTHING;

@@ -114,7 +114,7 @@ BEGIN
 END $$;
 
 -- Why the step t must not be sent; reason is NULL if it may.  'waits' passes, and the other
--- reasons end it.
+-- reasons end it.  A step that has passed its deadline has no detail yet.
 CREATE OR REPLACE FUNCTION payonce.send_refusal(t payonce.generation_task,
     OUT reason text, OUT detail text)
 LANGUAGE plpgsql AS $$
@@ -138,7 +138,6 @@ BEGIN
 	END IF;
 	IF reason IS NULL AND t.status <> 'WAITING' AND t.start_by <= clock_timestamp() THEN
 		reason := 'expired';
-		detail := format('it could not be sent within %s seconds', t.start_within_s);
 	END IF;
 END $$;
 
@@ -178,6 +177,10 @@ BEGIN
 			 WHERE g.id = t.id AND (g.start_by <= clock_timestamp()) IS NOT TRUE;
 			CONTINUE;
 		END IF;
+		IF v_refusal.detail IS NULL THEN
+			SELECT c.code, 'it was not sent in time: ' || c.clause
+			  INTO t.expiry_cause, v_refusal.detail FROM payonce.unsent_cause(t) c;
+		END IF;
 		t.status := CASE v_refusal.reason WHEN 'not_needed' THEN 'CANCELED'
 		    ELSE 'FAILED' END::payonce.task_status;
 		t.reason := v_refusal.reason;
@@ -188,20 +191,6 @@ BEGIN
 		PERFORM payonce.settle_soon(p_host, ARRAY[t.id], false)
 		  WHERE EXISTS (SELECT FROM payonce.task_dep d WHERE d.parent = t.id);
 	END LOOP;
-END $$;
-
--- Part of each tick.  A step that it leaves for the next one still cannot be marked.
-CREATE OR REPLACE FUNCTION payonce.expire_steps(p_host text, p_now timestamptz) RETURNS void
-LANGUAGE plpgsql AS $$
-DECLARE
-	v_ids	bigint[] := ARRAY(SELECT t.id FROM payonce.generation_task t
-		    WHERE t.start_by <= p_now AND t.status IN ('PENDING', 'RUNNING')
-		      AND t.submit_started_at IS NULL
-		    ORDER BY t.start_by LIMIT 300);
-BEGIN
-	IF v_ids <> '{}' THEN
-		PERFORM payonce.end_unsent(p_host, v_ids);
-	END IF;
 END $$;
 
 -- Why an edit is refused because it keeps a step and changes its fallback, or NULL.  The keys

@@ -89,6 +89,8 @@ BEGIN
 	    WHEN t.reason = 'resolved' THEN CASE
 		WHEN num_nonnulls(t.remote_request_id, t.result) > 0 THEN 'given_up'
 		ELSE 'failed' END
+	    -- The provider file's rule has said so.  The words below serve files without one.
+	    WHEN t.result->>'cause' = 'model' THEN 'model'
 	    WHEN (v_status LIKE '4__' OR t.reason = 'rejected') AND (v_error ~* (
 		'model_not_found|\m(invalid|unknown|no such) model\M|\mmodels?\M.*'
 		'(not exist|not found|decommissioned)')

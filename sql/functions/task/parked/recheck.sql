@@ -106,10 +106,15 @@ BEGIN
 END $$;
 
 -- Whether the result of a task that was parked at its poll deadline may still appear.  So
--- may that of an entered id, if only another account has denied it.
+-- may that of an entered id, if only another account has denied it, and that of a step whose
+-- look-up has had no usable response yet.
 CREATE OR REPLACE FUNCTION payonce.awaits_late_result(t payonce.generation_task)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
+	IF t.status = 'OUTCOME_UNKNOWN' AND t.start_within_s IS NOT NULL AND t.lookup_until > now()
+	    AND num_nonnulls(t.remote_request_id, t.result) = 0 THEN
+		RETURN payonce.parked_cause(t) IN ('lookup', 'lagging');
+	END IF;
 	IF t.status <> 'OUTCOME_UNKNOWN' OR t.reason NOT IN ('poll_deadline', 'id_not_found') THEN
 		RETURN false;
 	END IF;
@@ -260,7 +265,7 @@ BEGIN
 	   SET token = excluded.token, updated_at = excluded.updated_at, is_open = false,
 	       owner = NULL, finding = excluded.finding, key_digest = excluded.key_digest,
 	       match = excluded.match;
-	IF p_change.reason IN ('poll_deadline', 'id_not_found') THEN
+	IF p_change.reason IN ('poll_deadline', 'id_not_found', 'lookup_failed') THEN
 		UPDATE payonce.recheck r
 		   SET due_at = now() + payonce.slow_poll_pause(payonce.task_without_input(r.task_id))
 		 WHERE r.task_id = p_change.id;

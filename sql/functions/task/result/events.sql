@@ -74,29 +74,6 @@ BEGIN
 	RETURN coalesce(payonce.client_of(p_task), substring(p_key FROM '^(?:api|http):([^:]+):'));
 END $$;
 
--- Whether an alert for this event is the first of an outage.  An outage lasts
--- while the breaker holds the kind, and until ten minutes pass without an event.
-CREATE OR REPLACE FUNCTION payonce.begins_outage(p_type text, p_kind text)
-RETURNS boolean
-LANGUAGE plpgsql AS $$
-DECLARE
-	v_last_at	timestamptz;
-BEGIN
-	IF NOT EXISTS (SELECT FROM payonce.kind k WHERE k.kind = 'alert'
-	    AND p_type = ANY (k.events))
-	    OR NOT pg_try_advisory_xact_lock('payonce.outage'::regclass::oid::int,
-		hashtext(p_kind)) THEN
-		RETURN false;
-	END IF;
-	DELETE FROM payonce.outage o WHERE o.kind = p_kind
-	RETURNING o.last_at INTO v_last_at;
-	INSERT INTO payonce.outage VALUES (p_kind, now());
-	RETURN v_last_at IS NULL OR (v_last_at < now() - interval '10 minutes'
-	    AND (p_type = 'kind.held' OR NOT EXISTS (
-		SELECT FROM payonce.kind_hold h WHERE h.kind = p_kind
-		   AND h.reason = 'breaker')));
-END $$;
-
 -- A task has ended or was parked.  Deliveries and alerts cause no events.
 CREATE OR REPLACE FUNCTION payonce.emit_task(t payonce.generation_task)
 RETURNS void
@@ -247,10 +224,6 @@ LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off
 AS $$
 BEGIN
-	IF NEW.action = 'released' THEN
-		DELETE FROM payonce.outage o WHERE o.kind = NEW.kind;
-		RETURN NULL;
-	END IF;
 	PERFORM payonce.emit('kind.held', jsonb_build_object('kind', NEW.kind,
 	    'reason', NEW.reason, 'detail', NEW.detail),
 	    CASE WHEN NEW.reason <> 'breaker'
@@ -262,7 +235,7 @@ BEGIN
 END $$;
 
 CREATE OR REPLACE TRIGGER emit_hold AFTER INSERT ON payonce.kind_event
-    FOR EACH ROW WHEN (NEW.action IN ('held', 'released'))
+    FOR EACH ROW WHEN (NEW.action = 'held')
     EXECUTE FUNCTION payonce.emit_hold();
 
 -- Tells each step of a budget once in its period: to who listens, and to the
