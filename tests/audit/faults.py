@@ -370,6 +370,24 @@ def one_vendor_down(site, chance):
     return {}
 
 
+@fault("frail-vendor")
+def one_vendor_flickers(site, chance):
+    """That vendor answers a share of all requests with 503, and bills the paid ones."""
+    site.frail_vendor.failing_share = share = chance.choice([0.3, 0.5, 0.8])
+    time.sleep(chance.uniform(2, 6))
+    site.frail_vendor.failing_share = 0
+    return {"share": share}
+
+
+@fault("frail-vendor")
+def one_vendor_hangs(site, chance):
+    """That vendor bills and does not respond, sometimes for long enough to count as silent."""
+    seconds = 26 if chance.random() < 0.3 else chance.uniform(2, 6)
+    site.frail_vendor.hangs_until = time.monotonic() + seconds
+    time.sleep(seconds)
+    return {"seconds": seconds}
+
+
 @fault("operator")
 def purge(site, chance):
     status, output = site.workstation.payonce("purge", "--older-than", "7d", check=False)

@@ -3,8 +3,10 @@
 import itertools
 import json
 import pathlib
+import random
 import socket
 import subprocess
+import time
 from typing import Any
 
 import application
@@ -137,13 +139,37 @@ class FrailHandler(PolicyHandler):
         self.send_header("Connection", "close")
         super().end_headers()
 
+    def fails(self, tag: str | None) -> bool:
+        """Gives a share of the requests an error page, or lets all hang.  A paid one has been billed by now."""
+        frail = self.server.frail
+        wait = frail.hangs_until - time.monotonic()
+        if wait <= 0 and random.random() >= frail.failing_share:
+            return False
+        if tag:
+            self.server.history.add("dropped", tag=tag)
+        if wait > 0:
+            # The decided kind buys again at its timeout, which is right only if the vendor is done by then.
+            time.sleep(min(wait, DECIDED_TIMEOUT / 3) if self.path.endswith("/messages") else wait)
+            self.close_connection = True
+        else:
+            self.reply(503, b"<html>try again", "text/html")
+        return True
+
+    def spoils(self, made: Any) -> bool:
+        return self.fails(made.tag)
+
+    def do_GET(self) -> None:
+        if not self.fails(None):
+            super().do_GET()
+
 
 class FrailVendor(Server):
     """A second address of the vendor, which can be down alone."""
 
     def __init__(self, vendor: Any) -> None:
         super().__init__(FrailHandler)
-        self.vendor, self.is_down = vendor, False
+        self.vendor, self.is_down, self.failing_share, self.hangs_until = vendor, False, 0.0, 0.0
+        vendor.frail = self
         self.start()
 
     def serve(self, request: socket.socket, address: Any) -> None:

@@ -70,6 +70,10 @@ class VendorHandler(Handler):
         self.server.uploads[url] = self.body().partition(PNG)[2].partition(b"\r\n")[0].decode()
         self.reply(201, {"urls": {"get": url}})
 
+    def spoils(self, made):
+        """Whether it has ended this billed request without its response."""
+        return False
+
     def do_POST(self):
         if self.path == "/v1/photos":
             return self.upload()
@@ -108,7 +112,7 @@ class VendorHandler(Handler):
             if is_lost or vendor.responses_to_drop.acquire(blocking=False):
                 vendor.history.add("dropped", tag=made.tag)
                 self.close_connection = True
-            else:
+            elif not self.spoils(made):
                 respond(self, made)
         finally:
             vendor.history.add("responded", id=made.id)
