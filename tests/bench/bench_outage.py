@@ -1,17 +1,20 @@
 """What a vendor's outage parks, ends and costs, in this build and in a release.
 
-usage: bench_outage.py [COMMIT]
+usage: bench_outage.py [--lines REGEX] [COMMIT]
 
-It takes seven minutes.  Each line has its own kind and mock vendor, and all of them run side by side.  The vendor is
-down from the first request on.  Its key check passes, unless it refuses connections, and it bills no request that fails.
+Each line has its own kind and mock vendor with the default timeouts, and all of them run side by side.  A vendor works
+for a moment, and is then down for 90 seconds.  It bills no request that fails.  It takes three minutes.
 """
 
+import argparse
 import collections
 import concurrent.futures
 import contextlib
 import json
 import pathlib
-import sys
+import random
+import re
+import statistics
 import threading
 import time
 import urllib.error
@@ -22,49 +25,74 @@ from typing import Any
 from harness import installation, postgres, processes, testcase
 from mocks.server import Request, Scripted
 
-OUTAGES = "503", "502 page", "hang", "refused connections", "503 only with a key"
-SECONDS, GATEWAY_SECONDS, PATIENCE = 70, 300, 120
-HANG_TIMEOUT, DEADLINE = 8, 30
-BACKLOG, ORDERS, PICTURES = 100, 6, 3
-MODEL = "gpt-image-1"
+Reply = tuple[int, dict[str, str], Any]
+SHARES = {"total 503": 1.0, "80 %": 0.8, "50 %": 0.5, "80 %, hidden": 0.8}
+OUTAGES = *SHARES, "20 s in 40", "hang", "20 times slower", "overload", "refused", "removed", "rate limit"
+SECONDS, ORDER_SECONDS, PATIENCE = 90, 120, 45
+GENERATION, DEADLINE, BACKLOG, ORDERS, STAGES = 1, 30, 60, 20, 3
 DECISION = 'estimate = 0.04  unknown { by = "ann"  below = 0.10  per_day = 5 }'
+JSON = {"Content-Type": "application/json"}
 PICTURE = {"created": 1, "data": [{"b64_json": "iVBORw0KGgo="}]}
+ERRORS: dict[str, Reply] = {
+    "overload": (503, JSON, {"error": {"code": "server_is_overloaded", "message": "overloaded"}}),
+    "removed": (404, JSON, {"error": {"code": 404, "message": "No endpoints found for this name."}}),
+    "rate limit": (429, JSON, {"error": {"message": "Rate limit reached"}}),
+}
 
 
 class Vendor(Scripted):
-    """OpenAI's image API.  `bills` and `failures` count the paid requests of each prompt."""
+    """An API for pictures.  `bills` has the prompt and the time of each paid request that it has accepted."""
 
     def __init__(self, outage: str | None) -> None:
-        self.outage, self.is_back = outage, threading.Event()
-        self.bills: collections.Counter[str] = collections.Counter()
-        self.failures: collections.Counter[str] = collections.Counter()
+        self.outage, self.began, self.dice = outage, 0.0, random.Random(1)
+        self.bills: list[tuple[str, float]] = []
+        self.is_back = threading.Event()
         super().__init__(self.answer)
 
     def server_activate(self) -> None:
-        if self.outage != "refused connections":
+        if self.outage != "refused":
             super().server_activate()
 
     def serve_forever(self, poll_interval: float = 60) -> None:
-        if self.outage == "refused connections":
+        if self.outage == "refused":
             self.is_back.wait()
             super().server_activate()
         super().serve_forever(poll_interval)
 
-    def answer(self, request: Request) -> tuple[int, dict[str, str], Any]:
-        headers, has_key = {"Content-Type": "application/json"}, "Authorization" in request.headers
-        if request.path.endswith("/models"):
-            return 200, headers, {"data": []}
-        is_down = self.outage and not self.is_back.is_set() and (has_key or self.outage != "503 only with a key")
-        if request.method == "POST":
-            (self.failures if is_down else self.bills)[json.loads(request.body)["prompt"]] += 1
-        if not is_down:
-            return (200, headers, PICTURE) if has_key else (401, headers, {"error": {"message": "no key"}})
+    def go_down(self) -> None:
+        self.bills, self.began = [], time.monotonic()
+        threading.Timer(SECONDS, self.is_back.set).start()
+
+    def age(self) -> float:
+        return time.monotonic() - self.began
+
+    def failure(self, is_paid: bool) -> Reply | None:
+        if self.outage is None or not self.began or self.is_back.is_set():
+            return None
         if self.outage == "hang":
-            time.sleep(2 * HANG_TIMEOUT)
+            self.is_back.wait()
             raise ConnectionError("it never responds")
-        if self.outage == "502 page":
-            return 502, {"Content-Type": "text/html"}, "<html>Bad Gateway"
-        return 503, headers, {"error": {"message": "overloaded"}}
+        if self.outage in ERRORS:
+            return ERRORS[self.outage] if is_paid else None
+        if self.outage == "20 times slower":
+            time.sleep(19 * GENERATION * is_paid)
+        share = self.age() % 40 < 20 if self.outage == "20 s in 40" else SHARES.get(self.outage, 0)
+        if (is_paid or "hidden" not in self.outage) and self.dice.random() < share:
+            return 503, JSON, {"error": {"message": "try again"}}
+        return None
+
+    def answer(self, request: Request) -> Reply:
+        if failure := self.failure(request.method == "POST"):
+            return failure
+        if request.method != "POST":
+            return (200, JSON, {"data": []}) if "Authorization" in request.headers else (401, JSON, {})
+        self.bills.append((json.loads(request.body)["prompt"], self.age()))
+        time.sleep(GENERATION)
+        return 200, JSON, PICTURE
+
+    def resumed(self) -> str:
+        delays = [at - SECONDS for _, at in self.bills if at >= SECONDS]
+        return f"{min(delays):.0f}" if delays else "-"
 
 
 class Site(installation.Installation):
@@ -72,132 +100,134 @@ class Site(installation.Installation):
 
     def __init__(self, build: pathlib.Path) -> None:
         self.kinds: dict[str, tuple[Vendor, str]] = {}
+        self.found: dict[str, float] = {}
         super().__init__(build, clients=("ann",))
 
     def common_settings(self) -> str:
         return f"""database = "{self.cluster.conninfo("service")}"  worker_path = "{self.top}/bin/payonce-worker"
             providers = {{"{self.top}/providers/*.conf"}}"""
 
-    def add_kind(self, outage: str | None, settings: str) -> str:
-        kind = f"line{len(self.kinds)}"
-        self.kinds[kind] = Vendor(outage), settings
-        return kind
+    def add_kind(self, outage: str | None, settings: str = "") -> tuple[str, Vendor]:
+        kind, vendor = f"line{len(self.kinds)}", Vendor(outage)
+        self.kinds[kind] = vendor, f"concurrency = {32 if outage in ('hang', '20 times slower') else 8}  {settings}"
+        return kind, vendor
 
     def start(self) -> None:
         self.create()
-        shipped = (self.build.resolve().parent / "etc/providers.d/openai_image.conf").read_text()
         for kind, (vendor, settings) in self.kinds.items():
-            (self.top / f"providers/{kind}.conf").write_text(
-                shipped.replace("provider openai_image", f"provider {kind}").replace(
-                    "https://api.openai.com", vendor.url
-                )
-            )
-            timeout = f"submit {{ timeout = {HANG_TIMEOUT} }}" * (vendor.outage == "hang")
+            like = "openrouter_image" if vendor.outage == "removed" else "openai_image"
+            shipped = (self.build.resolve().parent / f"etc/providers.d/{like}.conf").read_text()
+            shipped = re.sub(r"https://(api\.openai\.com|openrouter\.ai)", vendor.url, shipped)
+            (self.top / f"providers/{kind}.conf").write_text(shipped.replace(f"provider {like}", f"provider {kind}"))
+            # Kinds share the pause of a model.
             self.settings += f"""
-                provider {kind} {{ hosts = {{}}  key_hosts = {{}}  {timeout} }}
-                kind {kind} {{ provider = {kind}  model = "{MODEL}"  {settings} }}"""
+                provider {kind} {{ key = openai  hosts = {{}}  key_hosts = {{}} }}
+                kind {kind} {{ provider = {kind}  model = "{kind}"  {settings} }}"""
         self.settings += f"\nclient ann {{ kinds = {{{', '.join(self.kinds)}}} }}"
         self.add_host("north").wait_until_ready()
-        self.has_fallbacks = bool(self.db.ask("SELECT FROM pg_proc WHERE proname = 'send_refusal'"))
+        for kind, (vendor, _) in self.kinds.items():
+            self.enqueue(kind, vendor.outage not in (None, "refused"))
+        processes.wait(lambda: not self.count("finished_at IS NULL"), "the first pictures")
 
-    def parked(self, kind: str) -> int:
-        query = "SELECT FROM payonce.generation_task WHERE kind = %s AND status = 'OUTCOME_UNKNOWN'"
-        return len(self.db.ask(query, kind))
+    def enqueue(self, kind: str, count: int) -> None:
+        query = "SELECT payonce.enqueue(%s, jsonb_build_object('prompt', n::text)) FROM generate_series(1, %s) n"
+        self.db.ask(query, kind, int(count))
+
+    def count(self, condition: str) -> int:
+        return len(self.db.ask(f"SELECT FROM payonce.generation_task WHERE {condition}"))
+
+    def watch(self, is_over: threading.Event) -> None:
+        while not is_over.wait(2):
+            for row in self.db.ask("SELECT subject FROM payonce.findings() WHERE is_alarm AND subject IS NOT NULL"):
+                self.found.setdefault(row["subject"], self.kinds[row["subject"]][0].age())
+
+    def health(self, kind: str, *others: Vendor) -> str:
+        vendor = self.kinds[kind][0]
+        prompts = collections.Counter(prompt for each in (vendor, *others) for prompt, _ in each.bills)
+        events = self.db.ask("SELECT FROM payonce.kind_event WHERE kind = %s AND action = 'held'", kind)
+        parked = self.count(f"kind = '{kind}' AND status = 'OUTCOME_UNKNOWN'")
+        finding = f"{self.found[kind]:.0f}" if kind in self.found else "-"
+        return (
+            f"parked {parked}, bills {prompts.total()}, twice {prompts.total() - len(prompts)}, "
+            f"finding {finding} s, back {vendor.resumed()} s, kind.held {len(events)}"
+        )
 
 
-def delay_until(is_served: Callable[[], object], vendor: Vendor, seconds: int) -> str:
-    """Ends the outage after so many seconds, and asks each second whether work has resumed."""
-    end = time.monotonic() + seconds
-    threading.Timer(seconds, vendor.is_back.set).start()
-    has_resumed = processes.poll(is_served, seconds + PATIENCE, interval=1)
-    return f"{time.monotonic() - end:.0f} s" if has_resumed else f"over {PATIENCE} s"
-
-
-def queue(site: Site, outage: str, concurrency: int) -> Callable[[], str]:
-    kind = site.add_kind(outage, f"concurrency = {concurrency}")
-    vendor = site.kinds[kind][0]
+def queue(site: Site, outage: str) -> Callable[[], str]:
+    kind, vendor = site.add_kind(outage)
 
     def measure() -> str:
-        site.db.ask(
-            "SELECT payonce.enqueue(%s, jsonb_build_object('prompt', n::text)) FROM generate_series(1, %s) n",
-            kind,
-            BACKLOG,
-        )
-        resumed = delay_until(lambda: vendor.bills, vendor, SECONDS)
-        (hold,) = site.db.ask(
-            """SELECT count(*) AS before FROM payonce.generation_task WHERE kind = %s AND status = 'OUTCOME_UNKNOWN'
-            AND submit_started_at <= (SELECT min(at) FROM payonce.kind_event WHERE kind = %s AND action = 'held')""",
-            kind,
-            kind,
-        )
-        return f"{site.parked(kind)} parked ({hold['before']} sent before the hold), resumes after {resumed}"
+        vendor.go_down()
+        site.enqueue(kind, BACKLOG)
+        time.sleep(ORDER_SECONDS + PATIENCE)
+        return site.health(kind)
 
     return measure
 
 
-def shop(site: Site, outage: str, settings: str) -> Callable[[], str]:
-    """A release without fallbacks gets the same orders without them."""
-    kind, spare = site.add_kind(outage, f"concurrency = 4  {settings}"), site.add_kind(None, "concurrency = 4")
-    vendor, other = site.kinds[kind][0], site.kinds[spare][0]
+def shop(site: Site, outage: str, settings: str = "") -> Callable[[], str]:
+    """Each stage of a job has a deadline and a fallback.  The time is that of jobs in a known outage."""
+    (kind, vendor), (spare, other) = site.add_kind(outage, settings), site.add_kind(None)
 
     def order(number: int) -> int:
         steps: dict[str, Any] = {}
-        for name in (f"picture-{number}-{n}" for n in range(PICTURES)):
-            steps[name] = {"kind": kind, "input": {"prompt": name}}
-            if site.has_fallbacks:
-                steps[name]["start_within"] = DEADLINE
-                steps[f"spare-{name}"] = steps[name] | {"kind": spare, "fallback_for": name}
+        for n in range(STAGES):
+            step = {"kind": kind, "input": {"prompt": f"{number}-{n}"}, "start_within": DEADLINE}
+            step["after"] = [f"stage{n - 1}"] * (n > 0)
+            steps |= {f"stage{n}": step, f"spare{n}": step | {"kind": spare, "fallback_for": f"stage{n}"}}
         return int(site.db.ask("SELECT payonce.enqueue_job(%s) AS id", {"steps": steps})[0]["id"])
 
     def measure() -> str:
-        jobs = {order(number) for number in range(ORDERS)}
-        time.sleep(SECONDS)
-        ended = site.db.ask("SELECT FROM unnest(%s::bigint[]) j WHERE payonce.job_status(j) = 'SUCCEEDED'", jobs)
-        bills = vendor.bills + other.bills
-        return (
-            f"{site.parked(kind)} parked, {len(ended)} of {ORDERS} orders delivered, {bills.total()} bills "
-            f"for {len(bills)} pictures, {vendor.failures.total()} paid requests failed"
+        vendor.go_down()
+        jobs = {}
+        for number in range(ORDERS):
+            jobs[order(number)] = vendor.age()
+            time.sleep(max(0, (number + 1) * ORDER_SECONDS / ORDERS - vendor.age()))
+        time.sleep(PATIENCE)
+        done = site.db.ask(
+            """SELECT job_id, extract(epoch FROM max(finished_at) - min(created_at))::float8 AS seconds
+            FROM payonce.generation_task WHERE job_id = ANY (%s::bigint[])
+            GROUP BY 1 HAVING payonce.job_status(job_id) = 'SUCCEEDED'""",
+            set(jobs),
         )
+        times = [float(row["seconds"]) for row in done if DEADLINE <= jobs[int(row["job_id"])] <= 73]
+        median = f"{statistics.median(times):.0f}" if times else "-"
+        return f"{site.health(kind, other)}, jobs {len(done)}, job {median} s, fallbacks {len(other.bills)}"
 
     return measure
 
 
 def gateway(site: Site, outage: str) -> Callable[[], str]:
-    """One caller, who asks for a new picture a second after each error."""
-    kind = site.add_kind(outage, "concurrency = 4")
-    vendor = site.kinds[kind][0]
-
-    def is_served() -> bool:
-        request = urllib.request.Request(
-            f"http://127.0.0.1:{site.hosts[0].port}/{kind}/images/generations",
-            json.dumps({"model": MODEL, "prompt": str(time.time())}).encode(),
-            {"Authorization": f"Bearer {site.keys['ann']}", "Content-Type": "application/json"},
-        )
-        try:
-            urllib.request.urlopen(request).close()
-        except urllib.error.HTTPError as error:
-            with error:
-                assert error.code == 424 or error.code >= 500, error.read()
-            return False
-        return True
+    """One caller, who asks for a new picture a second after each response."""
+    kind, vendor = site.add_kind(outage)
 
     def measure() -> str:
-        delay = delay_until(is_served, vendor, GATEWAY_SECONDS)
-        return f"served after {delay}, {site.parked(kind)} parked, {vendor.bills.total()} bills"
+        vendor.go_down()
+        while vendor.age() < ORDER_SECONDS:
+            request = urllib.request.Request(
+                f"http://127.0.0.1:{site.hosts[0].port}/{kind}/images{'/generations' * (outage != 'removed')}",
+                json.dumps({"model": kind, "prompt": str(time.time())}).encode(),
+                {"Authorization": f"Bearer {site.keys['ann']}"} | JSON,
+            )
+            try:
+                urllib.request.urlopen(request).close()
+            except urllib.error.HTTPError as error:
+                error.close()
+            time.sleep(1)
+        return site.health(kind)
 
     return measure
 
 
 LINES: dict[str, Callable[[Site, str], Callable[[], str]]] = {
-    "a queue at concurrency 4": lambda site, outage: queue(site, outage, 4),
-    "a queue at concurrency 32": lambda site, outage: queue(site, outage, 32),
-    "a shop": lambda site, outage: shop(site, outage, ""),
-    "a shop with unknown { }": lambda site, outage: shop(site, outage, DECISION),
-    "a gateway's caller": gateway,
+    "shop": shop,
+    "shop with unknown { }": lambda site, outage: shop(site, outage, DECISION),
+    "queue": queue,
+    "gateway": gateway,
 }
 
 
-def main(release: str = "5b32a366") -> None:
+def main(release: str, chosen: str) -> None:
     testcase.need(postgres.find_programs(), "no PostgreSQL server is installed")
     sites = {release: Site(testcase.build_release(release)), "this build": Site(pathlib.Path())}
     with contextlib.ExitStack() as stack:
@@ -208,13 +238,24 @@ def main(release: str = "5b32a366") -> None:
             for title, prepare in LINES.items()
             for outage in OUTAGES
             for name, site in sites.items()
+            if re.search(chosen, f"{title}, {outage}")
         }
         for site in sites.values():
             site.start()
-        with concurrent.futures.ThreadPoolExecutor(len(lines)) as pool:
-            for title, figures in zip(lines, pool.map(lambda measure: measure(), lines.values()), strict=True):
-                print(f"{title + ':':62}{figures}", flush=True)
+        is_over = threading.Event()
+        pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(lines) + len(sites)))
+        stack.callback(is_over.set)
+        watches = [pool.submit(site.watch, is_over) for site in sites.values()]
+        for title, figures in zip(lines, pool.map(lambda measure: measure(), lines.values()), strict=True):
+            print(f"{title + ':':52}{figures}", flush=True)
+        is_over.set()
+        for watch in watches:
+            watch.result()
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--lines", default="")
+    parser.add_argument("release", nargs="?", default="76441298")
+    arguments = parser.parse_args()
+    main(arguments.release, arguments.lines)

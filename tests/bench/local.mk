@@ -44,6 +44,7 @@ EXTRA_DIST += \
 	tests/bench/bench_job_edit.py \
 	tests/bench/bench_moves.py \
 	tests/bench/bench_life.py \
+	tests/bench/bench_error_rates.py \
 	tests/bench/bench_outage.py \
 	tests/bench/bench_preload.py \
 	tests/bench/bench_reconcile.py \
