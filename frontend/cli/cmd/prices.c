@@ -141,13 +141,12 @@ import_done(struct import *im)
 static void
 add_catalog(struct cli *cli, struct import *im)
 {
-	SCOPED(import_done) struct import catalog = { .conf = im->conf,
+	SCOPED(import_done) struct import catalog = { .rules = im->rules,
 	    .date = im->date, .list.max = PRICELIST_MAX - buf_left(&im->list) };
 
-	for (struct catalog_rule rule = {}; models_dev_next(im->conf, &rule);)
-		if (models_dev_is_first(im->conf, &rule) &&
-		    !add_catalog_provider(cli, pricelist_attribute(rule.text,
-		    "id"), &catalog))
+	for (size_t i = 0; i < im->rules->count; i++)
+		if (im->rules->v[i].is_first_of_id &&
+		    !add_catalog_provider(cli, im->rules->v[i].id, &catalog))
 			return;
 	buf_puts(&im->list, buf_text(&catalog.list));
 	im->models += catalog.models;
@@ -587,11 +586,14 @@ import(struct cli *cli, const struct conf *conf, int argc, char **argv,
 		return cli_usage(cli, "--date: %s", day.error);
 	day.text[10] = '\0';
 
-	SCOPED(import_done) struct import im = { .conf = conf, .date = day.text,
-	    .list.max = PRICELIST_MAX, .timed.max = PRICELIST_MAX };
+	SCOPED(models_dev_rules_done) struct catalog_rules rules = {};
+	SCOPED(import_done) struct import im = { .rules = &rules,
+	    .date = day.text, .list.max = PRICELIST_MAX,
+	    .timed.max = PRICELIST_MAX };
 	char usual[] = DEFAULT_SOURCE;
 	int rc;
 
+	models_dev_rules_init(&rules, conf);
 	if (argc > 0)
 		rc = load(cli, conf, argc, argv, &im);
 	else

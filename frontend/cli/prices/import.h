@@ -6,10 +6,10 @@
 
 #include "common/jtext.h"
 
-struct conf;
+struct catalog_rules;
 
 struct import {
-	const struct conf *conf;	/* has the rules for models.dev */
+	const struct catalog_rules *rules;	/* for models.dev */
 	struct buf	 list;
 	struct buf	 timed;		/* fal's models with a machine's rate */
 	const char	*date;

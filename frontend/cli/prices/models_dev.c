@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "common/err.h"
+#include "common/mem.h"
 #include "common/scope.h"
 #include "conf/conf.h"
 #include "frontend/cli/prices/models_dev_cost.h"
@@ -22,65 +23,60 @@
 
 constexpr size_t name_max = 128;
 
-/* Finds the next rule of any provider, even if `like` has only copied it. */
 static bool
-next_rule(const struct conf *conf, struct catalog_rule *at)
+is_same(struct slice a, struct slice b)
 {
-	for (; at->provider < conf->nproviders; at->provider++, at->index = 0) {
-		const struct provider *p =
-		    conf->providers[at->provider].provider;
-
-		if (p == NULL || at->index >= p->cost.catalog.count)
-			continue;
-		at->text = slice_of(p->cost.catalog.v[at->index++]);
-		at->is_billed = p->cost.values.count > 0 ||
-		    pricelist_attribute(at->text, "usage").at != NULL;
-		return true;
-	}
-	return false;
+	return (a.at == NULL && b.at == NULL) || slice_equal(a, b);
 }
 
-static bool
-has_same(const struct catalog_rule *a, const struct catalog_rule *b,
-    const char *key)
+static void
+add_rule(struct catalog_rules *rules, struct catalog_rule rule)
 {
-	const struct slice x = pricelist_attribute(a->text, key);
-	const struct slice y = pricelist_attribute(b->text, key);
-
-	return (x.at == NULL && y.at == NULL) || slice_equal(x, y);
-}
-
-bool
-models_dev_next(const struct conf *conf, struct catalog_rule *at)
-{
-	while (next_rule(conf, at)) {
-		struct catalog_rule first = {};
+	rule.is_first_of_id = rule.is_first_of_list = true;
+	for (size_t i = 0; i < rules->count; i++) {
+		const struct catalog_rule *earlier = &rules->v[i];
+		const bool shares_id = is_same(earlier->id, rule.id);
+		const bool shares_list = is_same(earlier->list, rule.list);
 
 		/* One provider fills a list, so that it has one block. */
-		while (next_rule(conf, &first) && !has_same(&first, at, "list"))
-			continue;
-		if (first.provider == at->provider &&
-		    has_same(&first, at, "id"))
-			return true;
+		if (shares_list &&
+		    (earlier->provider != rule.provider || !shares_id))
+			return;
+		rule.is_first_of_id &= !shares_id;
+		rule.is_first_of_list &= !shares_list;
 	}
-	return false;
+	rules->v = mem_grow(rules->v, rules->count + 1, sizeof(rule));
+	rules->v[rules->count++] = rule;
 }
 
-static bool
-is_first_with(const struct conf *conf, const struct catalog_rule *rule,
-    const char *key)
+/* A provider has its rules even if `like` has only copied them. */
+void
+models_dev_rules_init(struct catalog_rules *rules, const struct conf *conf)
 {
-	struct catalog_rule first = {};
+	*rules = (struct catalog_rules){};
+	for (size_t n = 0; n < conf->nproviders; n++) {
+		const struct provider *p = conf->providers[n].provider;
 
-	while (models_dev_next(conf, &first) && !has_same(&first, rule, key))
-		continue;
-	return first.text.at == rule->text.at;
+		for (size_t i = 0; p != NULL && i < p->cost.catalog.count;
+		    i++) {
+			const struct slice text =
+			    slice_of(p->cost.catalog.v[i]);
+
+			add_rule(rules, (struct catalog_rule){ .text = text,
+			    .id = pricelist_attribute(text, "id"),
+			    .list = pricelist_attribute(text, "list"),
+			    .provider = n,
+			    .is_billed = p->cost.values.count > 0 ||
+			    pricelist_attribute(text, "usage").at != NULL });
+		}
+	}
 }
 
-bool
-models_dev_is_first(const struct conf *conf, const struct catalog_rule *rule)
+void
+models_dev_rules_done(struct catalog_rules *rules)
 {
-	return is_first_with(conf, rule, "id");
+	mem_free(rules->v);
+	*rules = (struct catalog_rules){};
 }
 
 static bool
@@ -154,8 +150,8 @@ put_price(struct import *im, const struct catalog_rule *rule, const char *name,
 	const size_t start = buf_left(out);
 	struct slice block;
 
-	if (listed_search((struct slice){}, pricelist_attribute(rule->text,
-	    "list"), name, &block).at != NULL) {
+	if (listed_search((struct slice){}, rule->list, name,
+	    &block).at != NULL) {
 		im->models++;
 		return;
 	}
@@ -200,26 +196,25 @@ put_block(struct import *im, struct slice list, const char *suffix,
 
 /* Appends the blocks of a rule's list, with the models of all its rules. */
 static void
-put_list(struct import *im, const struct catalog_rule *first,
-    struct jtext models)
+put_list(struct import *im, struct slice list, struct jtext models)
 {
-	const struct slice list = pricelist_attribute(first->text, "list");
 	SCOPED_BUF struct buf prices = { .max = PRICELIST_MAX };
 	SCOPED_BUF struct buf maxima = { .max = PRICELIST_MAX };
 
-	for (struct catalog_rule rule = {}; models_dev_next(im->conf, &rule);) {
+	for (size_t i = 0; i < im->rules->count; i++) {
+		const struct catalog_rule *rule = &im->rules->v[i];
 		struct jtext_iter it;
 		struct jtext model;
 		char name[name_max];
 
-		if (!has_same(&rule, first, "list"))
+		if (!is_same(rule->list, list))
 			continue;
 		jtext_iter_init(&it, models);
 		while (jtext_iter_next(&it, NULL, &model)) {
-			if (!has_type(&rule, model) || !read_name(model, name))
+			if (!has_type(rule, model) || !read_name(model, name))
 				continue;
-			put_price(im, &rule, name, model, &prices);
-			if (is_for_tokens(&rule))
+			put_price(im, rule, name, model, &prices);
+			if (is_for_tokens(rule))
 				put_maxima(name, json_at(model, "limit"),
 				    &maxima);
 		}
@@ -250,13 +245,13 @@ put_provider(struct import *im, struct jtext provider)
 	json_copy(json_at(provider, "id"), id, sizeof(id));
 	if (id[0] == '\0')
 		im->rc = PO_EINVAL;
-	for (struct catalog_rule rule = {}; im->rc == 0 &&
-	    models_dev_next(im->conf, &rule);) {
-		if (!slice_is(pricelist_attribute(rule.text, "id"), id) ||
-		    !is_first_with(im->conf, &rule, "list"))
+	for (size_t i = 0; im->rc == 0 && i < im->rules->count; i++) {
+		const struct catalog_rule *rule = &im->rules->v[i];
+
+		if (!rule->is_first_of_list || !slice_is(rule->id, id))
 			continue;
 		if (has_known_model(models))
-			put_list(im, &rule, models);
+			put_list(im, rule->list, models);
 		else
 			im->rc = PO_EINVAL;
 	}

@@ -7,17 +7,25 @@
 #include "frontend/cli/prices/import.h"
 #include "provider/price/pricelist.h"
 
-/* One rule of cost.catalog, as models_dev_next() has found it. */
+struct conf;
+
+/* One rule of cost.catalog.  Its texts are borrowed from the configuration. */
 struct catalog_rule {
-	struct slice text;
+	struct slice text, id, list;
+	size_t provider;
 	bool is_billed;		/* a response states its amount or its units */
-	size_t provider, index;	/* where the search continues */
+	bool is_first_of_id;	/* each id is downloaded once */
+	bool is_first_of_list;
 };
 
-/* Finds the next rule whose list no earlier provider fills.  Begin with {}. */
-bool	models_dev_next(const struct conf *, struct catalog_rule *at);
-/* Whether this is the first rule for its id, so that each is read once. */
-bool	models_dev_is_first(const struct conf *, const struct catalog_rule *);
+struct catalog_rules {
+	struct catalog_rule *v;
+	size_t count;
+};
+
+/* Collects the rules whose list no earlier provider fills. */
+void	models_dev_rules_init(struct catalog_rules *, const struct conf *);
+void	models_dev_rules_done(struct catalog_rules *);
 /* Whether the JSON is meant to be one of its providers, or all of them. */
 bool	models_dev_is_source(struct jtext);
 /* Appends such JSON.  im->rc is PO_EINVAL if its format is not known. */
