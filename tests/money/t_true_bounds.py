@@ -145,6 +145,9 @@ class WholeList(TestCase):
             blocks = re.findall(rf"(?ms)^vendor {vendor}(?:-catalog)? date=\S+ source=(?!genai).*?(?=^vendor )", LIST)
             cases += [(provider, model) for model in names_in("".join(blocks)) if not re.match("dall|gpt-image", model)]
         cases += [("gemini", model) for model in names_in(blocks_by_vendor()["google"]) if re.search(MEDIA, model)]
+        # Only genai-prices has the prices of these, and their maxima are our own entries.
+        cases += [("anthropic", "claude-mythos-5-2"), ("mistral", "mistral-medium-3-5"), ("gemini", "xai/grok-4.7")]
+        cases += [("openai_chat", "chat-latest"), ("xai_chat", "grok-build-0.1")]
         # At a dollar for each token, a request without a maximum reserves the number of tokens.
         more = "".join(
             f"provider m_{name} {{ like = {name}  cost {{ price = 'in=1/M out=1' }} }}\n"
@@ -155,6 +158,7 @@ class WholeList(TestCase):
         ends = "".join(re.findall(r"(?ms)^vendor \S+-ends .*?(?=^vendor )", LIST)).replace("*", "").split()
         self.assertEqual({model for model in most if most[model] == 1 << 19} - set(ends), WITHOUT_MAXIMA)
         self.assertEqual(most["gemini-3.8-flash"], 65536)
+        self.assertEqual((most["claude-mythos-5-2"], most["xai/grok-4.7"]), (128000, 500000))
 
 
 class Corrections(TestCase):
