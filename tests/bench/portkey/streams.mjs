@@ -192,10 +192,12 @@ async function measure(way, api, size) {
 const medians = (turns) => Object.fromEntries(Object.keys(turns[0]).map((name) =>
     [name, Number(quantile(turns.map((turn) => turn[name]), 0.5).toFixed(1))]));
 
-const ways = [], table = {};
+const all = [], table = {};
 for (const name of chosen("WAYS", `payonce ${process.env.PREVIOUS ? "previous " : ""}portkey relay`))
-	ways.push({ name, ...await starters[name]() });
-for (const name of chosen("APIS", "chat responses messages")) {
+	all.push({ name, ...await starters[name]() });
+for (const [i, name] of chosen("APIS", "chat responses messages").entries()) {
+	// The relay reads no event, so one API is enough for it.
+	const ways = all.filter((way) => i === 0 || way.name !== "relay");
 	for (const way of ways.filter(({ database }) => database))
 		way.url = await configure(way, name);
 	for (const size of chosen("STREAMS", "50 100").map(Number)) {
