@@ -20,7 +20,6 @@ CREATE TABLE payonce.overdue_request (
 );
 
 ALTER TABLE payonce.kind_hold
-    ADD COLUMN failed_checks int,		-- NULL once one has passed, and in a relapse
     ADD COLUMN check_flickers boolean NOT NULL DEFAULT false,
     ADD COLUMN passed_probes int NOT NULL DEFAULT 0;
 

@@ -195,17 +195,8 @@ class Ends(Case):
         super().setUp()
         respond("xxx")
 
-    def test_one_pass_ends_a_steady_outage_but_not_its_relapse(self):
-        for _ in range(5):
-            check(0)
-        self.assertEqual((check(1), held()), (1, ""))
-        respond("x")
-        for _ in range(5):
-            check(0)
-        self.assertEqual((check(1), held()), (12, "breaker"))
-
-    def test_a_flickering_check_must_pass_twelve_times(self):
-        for passes in 0, 1, 0, 0, 0, 0, 0, 11:
+    def test_a_check_that_has_failed_must_pass_twelve_times(self):
+        for passes in 0, 0, 0, 0, 0, 0, 1, 11:
             check(passes)
         self.assertEqual(held(), "breaker")
         self.assertEqual((check(12), held()), (12, ""))

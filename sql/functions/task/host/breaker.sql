@@ -80,10 +80,8 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.passes_needed(h payonce.kind_hold) RETURNS int
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
-	RETURN CASE
-	    WHEN h.reason <> 'breaker' OR NOT (h.check_fails OR h.url_fails) THEN 1
-	    WHEN h.failed_checks >= (payonce.health_rules()).steady_checks THEN 1
-	    ELSE (payonce.health_rules()).passing_checks END;
+	RETURN CASE WHEN h.reason = 'breaker' AND (h.check_fails OR h.url_fails)
+	    THEN (payonce.health_rules()).passing_checks ELSE 1 END;
 END $$;
 
 -- For the one host that is to check this kind now: how often a passing check is repeated, and
@@ -131,8 +129,7 @@ BEGIN
 	UPDATE payonce.kind_hold u
 	   SET check_fails = u.check_fails OR v_key_fails,
 	       url_fails = u.url_fails OR (v_fails AND NOT v_key_fails),
-	       check_flickers = p_passes > 0,
-	       failed_checks = CASE WHEN p_passes = 0 THEN u.failed_checks + 1 END
+	       check_flickers = p_passes > 0
 	 WHERE u.kind = p_kind;
 END $$;
 

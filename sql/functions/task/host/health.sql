@@ -8,7 +8,7 @@
 
 -- The numbers of the rule.
 CREATE OR REPLACE FUNCTION payonce.health_rules(OUT bad_weight int, OUT quiet interval,
-    OUT steady_checks int, OUT passing_checks int, OUT passing_probes int,
+    OUT passing_checks int, OUT passing_probes int,
     OUT silent_after interval, OUT lone_silent_after interval, OUT slower_by int,
     OUT compared_tasks int, OUT timeout_share int, OUT finding_after interval,
     OUT refuse_calls_after interval, OUT expiries int)
@@ -18,9 +18,8 @@ BEGIN
 	bad_weight := 2;
 	-- Trouble after so long a rest is a new outage, with a new alert.
 	quiet := '10 minutes';
-	-- A check that has failed so often without a pass shows a total outage, which one pass ends.
-	steady_checks := 5;
-	-- If half of all requests fail, so many pass in a row once in 4096 tries.
+	-- If half of all requests fail, so many pass in a row once in 4096 tries.  A check that has
+	-- always failed needs as many, since it would also do so at 80 % errors.
 	passing_checks := 12;
 	-- Fewer pass by luck too often, and more would delay a kind whose generations are long.
 	passing_probes := 3;

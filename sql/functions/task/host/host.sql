@@ -63,15 +63,14 @@ BEGIN
 	IF p_reason = 'breaker' AND payonce.run_retries_itself(p_kind) THEN
 		RETURN;
 	END IF;
-	INSERT INTO payonce.kind_hold (kind, reason, detail, by_host, failed_checks)
-	VALUES (p_kind, p_reason, p_detail, p_host, 0)
+	INSERT INTO payonce.kind_hold (kind, reason, detail, by_host)
+	VALUES (p_kind, p_reason, p_detail, p_host)
 	ON CONFLICT (kind) DO NOTHING;
 	IF NOT FOUND THEN
 		RETURN;
 	END IF;
 	IF p_reason = 'breaker' THEN
 		v_is_relapse := payonce.note_switch(p_kind);
-		UPDATE payonce.kind_hold h SET failed_checks = NULL WHERE h.kind = p_kind AND v_is_relapse;
 		-- The supervisor logs every message that has this code.
 		RAISE INFO 'kind=% held, reason: %; it resumes when the provider accepts requests', p_kind,
 		    concat_ws(': ', p_reason, p_detail) USING ERRCODE = 'PO100';
