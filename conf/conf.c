@@ -25,6 +25,7 @@
 #include "common/num.h"
 #include "common/units.h"
 #include "provider/forward.h"
+#include "provider/price/catalog.h"
 #include "provider/price/pricing.h"
 #include "provider/unlisted_api.h"
 #include "common/text.h"
@@ -846,18 +847,18 @@ read_scope(struct parse *p, cfg_t *sec, struct conf_budget *b)
 	}
 }
 
-/* An import can help only if the provider has a vendor in the price list. */
 static void
 refuse_unpriced(struct parse *p, const struct conf *conf,
     const struct conf_kind *k, const struct conf_budget *b)
 {
 	const struct conf_provider *of = conf_find_provider(conf, k->provider);
-	const struct slice vendor = of != NULL && of->provider != NULL &&
-	    k->model != NULL ? provider_vendor(of->provider) : (struct slice){};
-	const bool is_fal = slice_is(vendor, "fal");
+	const enum catalog_import import = of != NULL && of->provider != NULL &&
+	    k->model != NULL ? catalog_import_of(of->provider) :
+	    CATALOG_IMPORT_NONE;
+	const bool is_fal = import == CATALOG_IMPORT_BY_MODEL;
 	char cure[256] = "";
 
-	if (vendor.at != NULL)
+	if (import != CATALOG_IMPORT_NONE)
 		(void)snprintf(cure, sizeof(cure), "if its model is new, run "
 		    "`payonce prices import%s%s`; otherwise ",
 		    is_fal ? " " : "", is_fal ? k->provider : "");

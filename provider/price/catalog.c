@@ -60,14 +60,25 @@ catalog_rule_is_valid(const char *rule)
 	    has(rule, "size") == has(rule, "unit");
 }
 
-bool
-catalog_covers(const struct provider *p)
+/* Whether a rule of the provider fills its own price list. */
+static bool
+covers(const struct provider *p)
 {
 	for (size_t i = 0; i < p->cost.catalog.count; i++)
 		if (slice_equal(provider_vendor(p), pricelist_attribute(
 		    slice_of(p->cost.catalog.v[i]), "list")))
 			return true;
 	return false;
+}
+
+enum catalog_import
+catalog_import_of(const struct provider *p)
+{
+	if (slice_is(provider_vendor(p), "fal"))
+		return CATALOG_IMPORT_BY_MODEL;
+	if (p->cost.format != NULL || covers(p))
+		return CATALOG_IMPORT_GENERAL;
+	return CATALOG_IMPORT_NONE;
 }
 
 bool

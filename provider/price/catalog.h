@@ -14,9 +14,15 @@
 #define CATALOG_PRICES	"catalog"
 #define CATALOG_MAXIMA	"maxima"
 
+/* How `payonce prices import` can give a provider's new model a price. */
+enum catalog_import {
+	CATALOG_IMPORT_NONE,	/* no source has this vendor */
+	CATALOG_IMPORT_GENERAL,	/* without arguments */
+	CATALOG_IMPORT_BY_MODEL	/* fal is asked for each model */
+};
+
 bool	catalog_rule_is_valid(const char *rule);
-/* Whether a rule of the provider fills its own price list. */
-bool	catalog_covers(const struct provider *);
+enum catalog_import catalog_import_of(const struct provider *);
 /* Whether this block, which may be absent, is a LIST-catalog. */
 bool	catalog_is_block(struct slice block);
 

@@ -11,6 +11,7 @@
 #include "common/log.h"
 #include "provider/batch/carrier.h"
 #include "provider/chat.h"
+#include "provider/price/catalog.h"
 #include "provider/price/pricing.h"
 #include "common/text.h"
 #include "supervisor/supervisor.h"
@@ -244,6 +245,11 @@ put_file_rules(struct buf *out, const struct provider *p)
 	return err;
 }
 
+static const char *const import_names[] = {
+	[CATALOG_IMPORT_GENERAL] = "general",
+	[CATALOG_IMPORT_BY_MODEL] = "by_model",
+};
+
 /* {"total":40} with what is set: 0 and NULL say that it is not. */
 static int
 put_kind(struct buf *out, const struct conf *conf, const struct conf_kind *k)
@@ -257,6 +263,8 @@ put_kind(struct buf *out, const struct conf *conf, const struct conf_kind *k)
 		    provider_bound_caveat(p->provider, k->model) },
 		{ "has_guessed_bound", p != NULL && provider_guesses_bound(
 		    p->provider, k->model) ? "true" : NULL },
+		{ "price_import", p == NULL ? NULL :
+		    import_names[catalog_import_of(p->provider)] },
 		{ "input_model", p == NULL ? NULL :
 		    provider_input_model(p->provider) },
 		{ "resend_by", k->resend_by }, { "events", k->events },

@@ -53,10 +53,14 @@ def converted(source):
 
 
 def finding(kind):
-    return v.sql(f"SELECT command FROM payonce.findings() WHERE finding = 'limit' AND subject = '{kind}'")
+    """A reload wakes the deferred tasks for a moment."""
+    query = f"SELECT command FROM payonce.findings() WHERE finding = 'limit' AND subject = '{kind}'"
+    return v.wait(lambda: v.sql(query))
 
 
 def limited(name, like, more=""):
+    # The findings read only a hundred deferred tasks without a customer, and other cases leave theirs.
+    v.sql("SELECT payonce.cancel(id) FROM payonce.generation_task WHERE status = 'PENDING' AND NOT due")
     configure(
         f'budget {name} {{ limit = 5 per = ever of = {{"kind:{name}"}} }}\n',
         v.kind(name, like, f"/{name}", f"find {{ url = {{}} }} cost {{ price = {{}} {more} }}", "models = {'*'}"),
@@ -234,6 +238,11 @@ class OneCommand(Case):
         for _ in range(2):
             payonce(*shlex.split(command)[1:])
         v.wait(lambda: any(request.body for request in seen))
+
+    def test_no_import_is_advised_where_no_source_has_the_vendor(self):
+        limited("c_replicate", "replicate")
+        buy("c_replicate", [{"prompt": "a"}], ", model => 'acme/new'")
+        self.assertEqual(finding("c_replicate"), "payonce budget")
 
     def test_a_new_kind_whose_model_has_no_price(self):
         self.addCleanup(v.CONF.write_text, settings := v.CONF.read_text())

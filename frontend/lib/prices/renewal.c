@@ -26,7 +26,7 @@ find_provider(const struct renewal *r)
 static bool
 is_fal(const struct provider *p)
 {
-	return p != NULL && slice_is(provider_vendor(p), "fal");
+	return p != NULL && catalog_import_of(p) == CATALOG_IMPORT_BY_MODEL;
 }
 
 /* Whether `prices set` may apply, as it does to a provider that is unknown. */
@@ -89,8 +89,7 @@ renewal_is_needed(const struct renewal *r)
 	const struct provider	*p = find_provider(r);
 	struct slice		 block;
 
-	return p != NULL &&
-	    (p->cost.format != NULL || is_fal(p) || catalog_covers(p)) &&
+	return p != NULL && catalog_import_of(p) != CATALOG_IMPORT_NONE &&
 	    !has_fixed_price(p, r->model) &&
 	    provider_listing(p, r->model, &block).at == NULL;
 }

@@ -349,17 +349,17 @@ BEGIN
 	  FROM payonce.account_failures() a;
 END $$;
 
--- The command that imports the price for which this task waits, or NULL.  Only a provider
--- with fal's price list has names that begin with "fal-ai/", and fal is asked for each model.
+-- The command that imports the price for which this task waits, or NULL.
 CREATE OR REPLACE FUNCTION payonce.price_command(t payonce.generation_task) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	v_import text := (SELECT k.price_import FROM payonce.kind k WHERE k.kind = t.kind);
 BEGIN
-	IF t.wait_cause IS DISTINCT FROM 'no_price' OR t.model IS NULL
+	IF t.wait_cause IS DISTINCT FROM 'no_price' OR t.model IS NULL OR v_import IS NULL
 	    OR (payonce.list_entry(t.provider, t.model)).rules <> '{}' THEN
 		RETURN NULL;
 	END IF;
-	IF NOT EXISTS (SELECT FROM payonce.list_price l
-	    WHERE l.provider = t.provider AND l.model LIKE 'fal-ai/%') THEN
+	IF v_import = 'general' THEN
 		RETURN 'payonce prices import';
 	END IF;
 	-- Such a name would be an option, or would break the line.

@@ -115,6 +115,7 @@ BEGIN
 	       fetch_within_s = coalesce((p_conf->'kinds'->k.kind->'fetch_within_s')::int,
 		k.fetch_within_s),
 	       has_find = coalesce((p_conf->'kinds'->k.kind->'has_find')::boolean, k.has_find),
+	       price_import = p_conf->'kinds'->k.kind->>'price_import',
 	       file_form = p_conf->'kinds'->k.kind->>'file_form',
 	       upload_above = nullif((p_conf->'kinds'->k.kind->'upload_above')::bigint, 0),
 	       api_origin = payonce.url_origin(p_conf->'kinds'->k.kind->>'origin'),
