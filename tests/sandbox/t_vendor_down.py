@@ -55,6 +55,8 @@ class Recipe(TestCase):
         self.order = str(uuid.uuid4())
         self.ledger = len((box.dir / "ledger.jsonl").read_text().splitlines())
         accounts.execute("UPDATE account SET credits = 5")
+        # An outage that an earlier case has left on record would let this order fall back at once.
+        box.session.execute("DELETE FROM payonce.outage")
         self.addCleanup(box.payonce, "release", "--all")
         self.addCleanup(outage, "off")
 
@@ -74,8 +76,10 @@ class Recipe(TestCase):
             shop(f"portraits.decide('ann', {task['id']}, {task['attempt']}, {action!r})")
 
     def pass_deadline(self):
-        task = step(self.order, "portrait", "t.status = 'PENDING'")
-        box.session.execute("UPDATE payonce.generation_task SET start_by = now() WHERE id = %s", task["id"])
+        """On a slow machine it may have passed by itself."""
+        task = step(self.order, "portrait", "(t.status = 'PENDING' OR t.reason = 'expired')")
+        query = "UPDATE payonce.generation_task SET start_by = now() WHERE id = %s AND status <> 'FAILED'"
+        box.session.execute(query, task["id"])
 
     def settle(self):
         """Returns the customer's credits, and the steps that the vendors have billed."""
