@@ -25,8 +25,8 @@ static const char own_providers[] =
     "  failed_if = {'/sequence_number>900', '!/obfuscation /choices'}\n"
     "  stop_if = {'/choices~STOP'} } }\n"
     "provider by_condition { like = openai_compatible  base = 'http://a.test'\n"
-    "  stream { done_if = {'/choices/*/*[!content=END]/absent', '/p=END'}\n"
-    "  failed_if = {'!/choices/*/*[!content=STOP] /choices'} } }\n"
+    "  result { artifact = {'link /choices/*/*[!content=a]/role'} }\n"
+    "  stream { done_if = {'/p=END'} } }\n"
     "provider by_link { like = openai_compatible  base = 'http://a.test'\n"
     "  result { artifact = {'link /choices/*/delta/content',\n"
     "  'link /text'} }  stream { unwrap = {'/delta'} } }\n";
@@ -50,6 +50,7 @@ static const char *const samples[] = {
 	    "'delta':{'type':'text_delta','text':'a'}   }",
 	CHUNK("{'content':'a'}", ",'p':'abc'"),
 	CHUNK("{'content':'a','reasoning':'b'}", ""),
+	CHUNK("{'role':'assistant','content':'a'}", ""),
 	CHUNK("{'tool_calls':[{'function':{'arguments':'a'}}]}", ""),
 	CHUNK("{'content':'a'},'finish_reason':'stop'", ""),
 	CHUNK("{'content':'a'}", "," USAGE),
@@ -137,6 +138,19 @@ add(struct pair *p, const char *event, size_t len)
 	compare(p, event);
 }
 
+/* Appends the event with another value after the quote and colon at colon. */
+static void
+replace_value(struct buf *out, const char *event, const char *colon,
+    const char *value)
+{
+	const struct jtext old = jtext_value_at(colon + 2 + (colon[2] == ' '),
+	    strchr(colon, '\0'));
+
+	buf_put(out, event, (size_t)(old.at - event));
+	put_quoted(out, value);
+	buf_puts(out, old.at + old.len);
+}
+
 /* Replaces the value after some colon, or else one byte. */
 static void
 mutate(struct buf *out, const char *event, size_t len)
@@ -149,13 +163,7 @@ mutate(struct buf *out, const char *event, size_t len)
 			out->data[pick(len)] = (uint8_t)(1 + pick(255));
 		return;
 	}
-
-	const struct jtext old = jtext_value_at(colon + 2 + (colon[2] == ' '),
-	    event + len);
-
-	buf_put(out, event, (size_t)(old.at - event));
-	put_quoted(out, values[pick(countof(values))]);
-	buf_puts(out, old.at + old.len);
+	replace_value(out, event, colon, values[pick(countof(values))]);
 }
 
 /* A mutation is followed by others of itself, so that it is a pattern too. */
@@ -240,6 +248,33 @@ START_TEST(ordinary_events_of_each_api_are_only_counted)
 	ck_assert_int_eq(repeats, 9);
 	ck_assert_int_eq(p.quick.arrived, 10);
 	pair_done(&p);
+}
+END_TEST
+
+static void
+add_each_change(struct pair *p, const char *event)
+{
+	for (const char *at = event; (at = strstr(at, "\":")) != NULL; at++)
+		for (size_t i = 0; i < countof(values); i++) {
+			SCOPED_BUF struct buf next = { .max = TEXT_MAX };
+
+			replace_value(&next, event, at, values[i]);
+			add(p, event, strlen(event));
+			add(p, buf_text(&next), buf_left(&next));
+		}
+}
+
+START_TEST(each_change_of_one_value_is_read_alike)
+{
+	for (size_t n = 0; n < countof(samples); n++) {
+		SCOPED_BUF struct buf event = { .max = TEXT_MAX };
+		struct pair p;
+
+		put_quoted(&event, samples[n]);
+		pair_init(&p, providers[_i], false);
+		add_each_change(&p, buf_text(&event));
+		pair_done(&p);
+	}
 }
 END_TEST
 
@@ -353,6 +388,8 @@ main(void)
 	tcase_set_timeout(tc, 600);
 	tcase_add_loop_test(tc, ordinary_events_of_each_api_are_only_counted,
 	    0, 3);
+	tcase_add_loop_test(tc, each_change_of_one_value_is_read_alike, 0,
+	    (int)countof(providers));
 	tcase_add_test(tc, made_up_streams_are_read_alike);
 	tcase_add_test(tc, recorded_streams_are_read_alike);
 	suite_add_tcase(s, tc);
