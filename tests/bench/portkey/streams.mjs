@@ -169,7 +169,7 @@ const cpu = async (pid) => sumOver(pid ? await family(pid) : [], "stat", (text) 
     10 * (text.split(") ").at(-1).split(" ").slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0)));
 const megabytes = (pids) => sumOver(pids, "smaps_rollup", (text) =>
     (/^Pss: *(\d+)/m.exec(text)?.[1] ?? 0) / 1024);
-const quantile = (list, share) => list.toSorted((a, b) => a - b)[Math.floor(list.length * share)];
+const quantile = (list, share) => list.toSorted((a, b) => a - b)[Math.floor(list.length * share)] ?? NaN;
 
 async function measure(way, api, size) {
 	const times = () => Promise.all([cpu(way.pid), cpu(way.database)]);
