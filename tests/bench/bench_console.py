@@ -1,4 +1,4 @@
-"""Times the console's pages with 350,000 tasks of 100 days, 1,000 customers with limits, and 40 parked tasks.
+"""Times the console's pages with 350,000 tasks of 100 days, 5,000 customers with limits, and 40 parked tasks.
 
 usage, in a build directory: bench_console.py [BUILD...]
 
@@ -14,7 +14,7 @@ import sys
 
 from harness import aged_service
 
-TURNS = 7
+TURNS = 5
 BUDGETS = aged_service.BUDGETS + "\nbudget daily { limit = 100000  per = day }"
 PAGES = [
     *"/ /live /jobs /job/1000003 /money /money.csv /task/200000 /find /find?status=parked /metrics".split(),
@@ -22,11 +22,12 @@ PAGES = [
         f"/find?{query}"
         for query in "word=200000 word=request7 word=absent word=customer10 customer=customer10 customer=Cust".split()
     ),
+    *"/find?customer=absent /money?customer=mer4999 /?decisions=1".split(),
 ]
 
 
 def prepare(stack, build):
-    service = stack.enter_context(contextlib.closing(aged_service.Service(build, 100, 1000, 3500, 5, budgets=BUDGETS)))
+    service = stack.enter_context(contextlib.closing(aged_service.Service(build, 100, 5000, 3500, 5, budgets=BUDGETS)))
     for end in ["park"] * 40 + [None] * 4:
         service.buy(end, customer=None)
     service.db.execute("ANALYZE")

@@ -138,7 +138,9 @@ DECLARE
 	v_part	text := payonce.search_form(payonce.trim_typed(p_text));
 BEGIN
 	RETURN QUERY WITH RECURSIVE names(name) AS (
+		-- Without a condition, the planner does not see that this index has all names.
 		SELECT min(t.customer COLLATE "C") FROM payonce.generation_task t
+		 WHERE t.customer COLLATE "C" >= ''
 		UNION ALL
 		SELECT (SELECT min(t.customer COLLATE "C") FROM payonce.generation_task t
 		    WHERE t.customer COLLATE "C" > n.name)
