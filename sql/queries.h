@@ -102,6 +102,7 @@ extern const char	sql_hold_all[];
 extern const char	sql_hold_known[];
 extern const char	sql_hold_named[];
 extern const char	sql_home_decisions[];
+extern const char	sql_home_failures[];
 extern const char	sql_home_figures[];
 extern const char	sql_home_risk[];
 extern const char	sql_home_today[];

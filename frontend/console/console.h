@@ -229,6 +229,10 @@ void	 run_calls(struct page *, const char *job, const char *status);
 /* trend.c: takes the rows of sql_kind_trend */
 void	 trend_cell(struct page *, const PGresult *);
 
+/* finding.c: takes the rows of sql_findings */
+bool	 finding_is(const PGresult *, int row, const char *code);
+void	 finding_card(struct page *, const PGresult *, int row);
+
 /* history.c: the decisions that were made */
 void	 history_latest(struct page *);
 int	 history_page(struct page *);
@@ -267,8 +271,9 @@ int	 job_page(struct page *);
 int	 bulk_confirm(struct page *);		/* bulk.c */
 int	 bulk_act(struct page *);
 void	 live_errors(struct page *, struct jtext list);	/* see errors.h */
-/* Begins the form that resumes a kind from the hold that word names. */
-void	 live_resume_form(struct page *, const char *kind, const char *word);
+/* The button that ends the hold of a row, and what that risks. */
+void	 live_resume(struct page *, const char *kind, const PGresult *,
+	    int row);
 /* Who holds the kind of a row, and why. */
 void	 live_hold(struct page *, const PGresult *, int row);
 int	 live_page(struct page *);		/* live.c */

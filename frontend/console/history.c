@@ -28,6 +28,18 @@ decision_words(const char *action)
 	return "corrected the amount of";
 }
 
+/* Amounts that were entered together are corrected together. */
+static void
+put_correction(struct page *p, const char *words)
+{
+	if (words == NULL || p->account->is_reader)
+		return;
+	html_form(p, "/confirm");
+	html_put(p, "<input type=\"hidden\" name=\"id\" value=\"%s\"><button "
+	    "name=\"action\" value=\"correct\">Correct the amounts</button>"
+	    "</form>", words);
+}
+
 static void
 decision_row(struct page *p, const PGresult *res, int row)
 {
@@ -41,6 +53,7 @@ decision_row(struct page *p, const PGresult *res, int row)
 	if (more > 0) {
 		html_put(p, " <details><summary>and %d more</summary>", more);
 		html_task_links(p, db_text(res, row, "others"));
+		put_correction(p, db_text(res, row, "form_words"));
 		html_put(p, "</details>");
 	}
 	html_put(p, "</td><td class=\"what dim\">%s</td>",

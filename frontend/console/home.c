@@ -1,15 +1,9 @@
 /*
- * home.c - the first page: its figures, what needs a decision, and the latest
- * decisions.
+ * home.c - the first page: its figures, and the order of what needs a person.
  */
-#include <string.h>
-
 #include "common/choice.h"
-#include "common/mem.h"
 #include "common/scope.h"
-#include "common/text.h"
 #include "frontend/console/console.h"
-#include "frontend/lib/report/findings.h"
 #include "sql/queries.h"
 
 static void
@@ -46,12 +40,6 @@ parked_figure(struct page *p)
 	html_put(p, "%s at risk</small></a>", text_if(tasks == 0, "nothing"));
 }
 
-static bool
-is_finding(const PGresult *findings, int row, const char *code)
-{
-	return text_is_same(db_text(findings, row, "finding"), code);
-}
-
 static void
 held_figure(struct page *p, const PGresult *findings)
 {
@@ -59,11 +47,11 @@ held_figure(struct page *p, const PGresult *findings)
 	int held = 0;
 
 	for (int i = 0; i < PQntuples(findings); i++)
-		held += is_finding(findings, i, "held");
+		held += finding_is(findings, i, "held");
 	figure_begin(p, "/live", "Held kinds", held > 0);
 	html_put(p, "%d</b><small>", held);
 	for (int i = 0; i < PQntuples(findings); i++) {
-		if (!is_finding(findings, i, "held"))
+		if (!finding_is(findings, i, "held"))
 			continue;
 		html_put(p, "%s%s", separator, folder_label(&p->console->reader,
 		    db_text(findings, i, "subject")));
@@ -86,6 +74,27 @@ queue_figures(struct page *p)
 	figure_begin(p, "/find?status=pending", "Oldest wait", false);
 	html_put(p, "%s</b><small>%s ready to start</small></a>", span,
 	    db_text(res, 0, "ready"));
+}
+
+static void
+failed_figure(struct page *p, const PGresult *findings)
+{
+	SCOPED_ROWS PGresult *res = html_query(p, sql_home_failures, 0, NULL);
+	const char *billed = db_text(res, 0, "billed");
+	bool is_alarm = false;
+
+	for (int i = 0; i < PQntuples(findings); i++)
+		is_alarm |= finding_is(findings, i, "failing") ||
+		    finding_is(findings, i, "refused");
+	figure_begin(p, "/find?status=failed", "Failed, last hour", is_alarm);
+	html_put(p, "%s%s</b><small>", db_text(res, 0, "failed"),
+	    text_if(db_bool(res, 0, "is_cut"), "+"));
+	html_money(p, billed, db_text(res, 0, "currency"));
+	html_put(p, "%s", text_if(billed != NULL, " billed"));
+	if (db_i64(res, 0, "fell_back", 0) > 0)
+		html_put(p, "%s%s fell back", text_if(billed != NULL, "; "),
+		    db_text(res, 0, "fell_back"));
+	html_put(p, "</small></a>");
 }
 
 static void
@@ -125,35 +134,53 @@ spent_figures(struct page *p)
 	}
 }
 
+/* The parked tasks come last, so that their forms hide no other alarm. */
 static void
-finding_card(struct page *p, const PGresult *res, int row)
+put_findings(struct page *p, const PGresult *res, bool are_alarms)
 {
-	const char *subject = db_text(res, row, "subject");
-	const int64_t age_s = db_i64(res, row, "age_s", -1);
-	SCOPED_TEXT char *command = finding_command(&p->console->reader, res,
-	    row);
-	char span[32];
+	int parked = -1;
 
-	html_put(p, "<section class=\"finding %s\" data-key=\"%s %s\">",
-	    db_bool(res, row, "is_alarm") ? "alarm" : "card",
-	    db_text(res, row, "finding"), subject);
-	if (db_text(res, row, "hold_word") != NULL && !p->account->is_reader) {
-		live_resume_form(p, subject, db_text(res, row, "hold_word"));
-		html_put(p, "<button name=\"action\" value=\"release\">Resume"
-		    "</button></form>");
+	for (int i = 0; i < PQntuples(res); i++) {
+		if (db_bool(res, i, "is_alarm") != are_alarms)
+			continue;
+		if (finding_is(res, i, "parked"))
+			parked = i;
+		else
+			finding_card(p, res, i);
 	}
-	html_put(p, "<h2>%s</h2>", db_text(res, row, "title"));
-	if (db_text(res, row, "cause") != NULL)
-		html_put(p, "<p>%s</p>", db_text(res, row, "cause"));
-	if (age_s >= 0) {
-		words_span(age_s, span, sizeof(span));
-		html_put(p, "<p class=\"dim\">for %s</p>", span);
-	}
-	html_put(p, "<p>Next: %s%s</p>", db_text(res, row, "advice"),
-	    command != NULL ? ":" : ".");
-	if (command != NULL)
-		html_put(p, "<pre>%s</pre>", command);
-	html_put(p, "</section>");
+	if (parked >= 0)
+		finding_card(p, res, parked);
+}
+
+static bool
+put_parked(struct page *p)
+{
+	html_put(p, "<div id=\"parked\" data-key=\"parked\">");
+
+	const bool has_any = decide_groups(p, NULL, NULL);
+
+	html_put(p, "</div>");
+	return has_any;
+}
+
+/* Returns whether anything waits for a person. */
+static bool
+put_work(struct page *p, const PGresult *findings)
+{
+	bool has_work = PQntuples(findings) > 0, is_parked_notice = false;
+
+	for (int i = 0; i < PQntuples(findings); i++)
+		is_parked_notice |= finding_is(findings, i, "parked") &&
+		    !db_bool(findings, i, "is_alarm");
+	put_findings(p, findings, true);
+	if (!is_parked_notice)
+		has_work |= put_parked(p);
+	put_findings(p, findings, false);
+	if (is_parked_notice)
+		has_work |= put_parked(p);
+	has_work |= entered_list(p, NULL);
+	has_work |= latest_stopped(p);
+	return has_work;
 }
 
 int
@@ -170,22 +197,14 @@ home_page(struct page *p)
 	parked_figure(p);
 	held_figure(p, findings);
 	queue_figures(p);
+	failed_figure(p, findings);
 	spent_figures(p);
 	html_put(p, "</div>");
 
-	/* The parked tasks get their forms instead. */
-	for (int i = 0; i < PQntuples(findings); i++)
-		if (!is_finding(findings, i, "parked"))
-			finding_card(p, findings, i);
-
-	bool has_work = PQntuples(findings) > 0;
-	has_work |= decide_groups(p, NULL, NULL);
-	has_work |= entered_list(p, NULL);
-	has_work |= latest_stopped(p);
-	if (!has_work && !p->is_unanswered)
-		html_put(p, "<section class=\"calm\"><h2>Nothing waits for you"
-		    "</h2><p>No task is parked, no kind is held, and no host "
-		    "or vendor keeps failing.</p></section>");
+	if (!put_work(p, findings) && !p->is_unanswered)
+		html_put(p, "<section class=\"calm unless-stale\"><h2>Nothing "
+		    "waits for you</h2><p>No task is parked, no kind is held, "
+		    "and no host or vendor keeps failing.</p></section>");
 
 	history_latest(p);
 	latest_table(p);

@@ -107,6 +107,21 @@ put_header(struct page *p, const char *tab)
 	    p->account->name, p->account->is_reader ? ", read-only" : "");
 }
 
+/* refresh.js fills it, and shows its advice when the console is lost. */
+static void
+put_stale_banner(struct page *p)
+{
+	html_put(p, "<div id=\"stale\"><b role=\"alert\"></b> <span></span>");
+	if (!p->is_static) {
+		SCOPED_TEXT char *command = advice_command(&p->console->reader);
+
+		html_put(p, "<p hidden>payonced may have stopped, and the "
+		    "console with it; then nothing is sent. On its host, type "
+		    "<code>%s status</code></p>", command);
+	}
+	html_put(p, "</div>");
+}
+
 void
 html_begin(struct page *p, const char *tab, const char *title)
 {
@@ -119,9 +134,7 @@ html_begin(struct page *p, const char *tab, const char *title)
 		html_put(p, "<script src=\"/refresh.js\" defer></script>");
 	html_put(p, "</head><body>");
 	put_header(p, tab);
-	/* refresh.js fills it. */
-	html_put(p, "<div id=\"stale\"><b role=\"alert\"></b> <span></span>"
-	    "</div>");
+	put_stale_banner(p);
 	html_put(p, p->account->is_reader ? "<main class=\"reader\"><h1>%s"
 	    "</h1>" : "<main><h1>%s</h1>", title);
 	if (p->problem != NULL)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "frontend/console/console.h"
+#include "common/choice.h"
 #include "common/mem.h"
 #include "common/scope.h"
 #include "common/text.h"
@@ -27,23 +28,48 @@ static const char	hosts_sql[] =
     "payonce.host h "
     "WHERE seen_at > now() - interval '1 day' AND pid <> 0 ORDER BY owner";
 
-void
-live_resume_form(struct page *p, const char *kind, const char *word)
+/* What it risks to end such a hold while its cause lasts; or NULL. */
+static const char *
+risk_of_resuming(const char *reason)
 {
+	if (strcmp(reason, "breaker") == 0)
+		return "If the vendor is still down, the next orders may be "
+		    "billed without a result. They are parked, and can no "
+		    "longer fall back.";
+	if (strcmp(reason, "results") == 0)
+		return "If results still cannot be collected, the next orders "
+		    "are billed and parked.";
+	return NULL;
+}
+
+void
+live_resume(struct page *p, const char *kind, const PGresult *res, int row)
+{
+	const char *risk = risk_of_resuming(db_text(res, row, "hold_reason"));
+
+	if (risk != NULL)
+		html_put(p, "<details class=\"menu\" data-key=\"resume\">"
+		    "<summary>Resume%s</summary><p>%s</p>",
+		    text_if(!db_bool(res, row, "hold_needs_release"), " early"),
+		    risk);
 	html_form(p, "/kind");
 	html_put(p, "<input type=\"hidden\" name=\"kind\" value=\"%s\"><input "
-	    "type=\"hidden\" name=\"hold\" value=\"%s\">", kind, word);
+	    "type=\"hidden\" name=\"hold\" value=\"%s\"><button name=\"action"
+	    "\" value=\"release\">Resume%s</button></form>", kind,
+	    db_text(res, row, "hold_word"), text_if(risk != NULL, " anyway"));
+	if (risk != NULL)
+		html_put(p, "</details>");
 }
 
 static void
 kind_button(struct page *p, const PGresult *res, int row)
 {
 	const char *kind = db_text(res, row, "kind");
+	const char *reason = db_text(res, row, "hold_reason");
 
-	if (db_text(res, row, "hold_word") != NULL) {
-		live_resume_form(p, kind, db_text(res, row, "hold_word"));
-		html_put(p, "<button name=\"action\" value=\"release\">Resume"
-		    "</button></form>");
+	/* A spent budget would hold the kind again at once. */
+	if (reason != NULL && strcmp(reason, "budget") != 0) {
+		live_resume(p, kind, res, row);
 		return;
 	}
 	html_put(p, "<details class=\"menu\"><summary>Hold</summary>");

@@ -11,6 +11,7 @@ libconsole_a_SOURCES = \
 	frontend/console/decision.c \
 	frontend/console/entered.c \
 	frontend/console/find.c \
+	frontend/console/finding.c \
 	frontend/console/history.c \
 	frontend/console/home.c \
 	frontend/console/html.c \

@@ -6,6 +6,7 @@ const PERIOD = 3000, LONGEST_WAIT = 15000, STALE_AFTER = 12000, TIMEOUT = 30000;
 let wait = PERIOD, timer = 0, isFetching = false;
 let updatedAt = Date.now();
 let problem = "";
+const LOST = "the console cannot be reached";
 
 /**
  * Nodes with different keys are never turned into each other, so that a tick or the
@@ -84,9 +85,10 @@ function formatAge(ms) {
 function showAge() {
 	const age = Date.now() - updatedAt;
 	const isStale = problem !== "" || age > STALE_AFTER;
-	const [cause, span] = document.querySelectorAll("#stale > *");
+	const [cause, span, advice] = document.querySelectorAll("#stale > *");
 	const text = isStale ? `This page is not up to date: ${problem || "the console has not responded yet"}.` : "";
 	document.body.classList.toggle("stale", isStale);
+	advice.toggleAttribute("hidden", !isStale || !["", LOST].includes(problem));
 	// A screen reader announces each change of the cause, but not of the age.
 	if (cause.textContent !== text)
 		cause.textContent = text;
@@ -112,6 +114,9 @@ async function load() {
 		return "the console no longer accepts your login";
 	if (response.status >= 500 && fresh)
 		return "the console gets no response from its database";
+	// Such a response is that of a proxy in front of the console.
+	if (response.status >= 502)
+		return LOST;
 	if (!main || !fresh)
 		return `the console responds with status ${response.status}`;
 	if (dropsSelection(fresh))
@@ -134,7 +139,7 @@ async function load() {
 }
 
 async function refresh() {
-	problem = await load().catch(() => "the console cannot be reached");
+	problem = await load().catch(() => LOST);
 	wait = problem === "" ? PERIOD : Math.min(wait * 2, LONGEST_WAIT);
 	showAge();
 }

@@ -51,7 +51,7 @@ BEGIN
 	    'no payonced is alive; ' || CASE WHEN o.tasks = 0 THEN 'no task waits'
 		ELSE payonce.count_text(o.tasks, 'task waits', 'tasks wait') END,
 	    NULL::text, 'start payonced, and read its log if it exits. To check its host',
-	    'payonce doctor'
+	    'payonce doctor', NULL::bigint
 	  FROM (SELECT coalesce(sum(c.pending + c.scheduled + c.running + c.submitted), 0)::bigint
 		FROM open c) o(tasks)
 	 WHERE NOT EXISTS (SELECT FROM payonce.alive_hosts())
@@ -66,16 +66,19 @@ BEGIN
 	    NULL, coalesce(payonce.sandbox_advice(c.kind),
 		format('start payonced with a `kind %s` in its configuration', c.kind))
 		|| '. To list them',
-	    'payonce list --status pending --kind ' || payonce.shell_word(c.kind)
+	    'payonce list --status pending --kind ' || payonce.shell_word(c.kind), NULL::bigint
 	  FROM open c
 	 WHERE c.pending + c.scheduled > 0
-	   AND NOT EXISTS (SELECT FROM payonce.alive_hosts() h WHERE h.kinds ? c.kind);
+	   AND NOT EXISTS (SELECT FROM payonce.alive_hosts() h WHERE h.kinds ? c.kind)
+	   -- Then the configuration is right, and the silent host has a finding of its own.
+	   AND (EXISTS (SELECT FROM payonce.alive_hosts()) OR NOT EXISTS (SELECT FROM payonce.host h
+		WHERE h.kinds ? c.kind AND h.left_at IS NULL AND h.seen_at > now() - interval '1 day'));
 
 	RETURN QUERY SELECT 'silent_host', h.owner, true, h.seen_at, NULL::bigint,
 	    format('%s (pid %s) is silent', h.owner, h.pid),
 	    'It did not shut down, and may have receipts and files that no other host has.',
 	    'start payonced there; if it is gone for good',
-	    format('payonce waive %s --note WHY', payonce.shell_word(h.owner))
+	    format('payonce waive %s --note WHY', payonce.shell_word(h.owner)), NULL::bigint
 	  FROM payonce.host h
 	 WHERE h.seen_at > now() - interval '1 day' AND h.left_at IS NULL AND h.pid <> 0
 	   AND h.owner NOT IN (SELECT a.owner FROM payonce.alive_hosts() a
@@ -94,18 +97,19 @@ BEGIN
 	    CASE WHEN payonce.is_private()
 		THEN 'repeat the gateway, run or batch that sent them, with its key and server'
 		ELSE 'start payonced with their kinds in its configuration' END || '. To list them',
-	    'payonce list --status submitted'
+	    'payonce list --status submitted', NULL::bigint
 	  FROM payonce.uncollected() u WHERE u.job_id IS NULL;
 
 	RETURN QUERY SELECT 'files', f.owner, true,
 	    (SELECT h.seen_at FROM payonce.host h WHERE h.owner = f.owner), f.tasks,
 	    format('%s of kind %s, whose files are on %s', f.tasks, f.kind, f.owner), NULL::text,
-	    f.step, f.command
+	    f.step, f.command, NULL::bigint
 	  FROM payonce.files_awaited f;
 
 	RETURN QUERY SELECT 'missing_provider', m.kind, true,
 	    (SELECT t.updated_at FROM payonce.generation_task t WHERE t.id = m.first_task), m.tasks,
-	    m.problem, NULL::text, m.advice || '. To see the first', 'payonce show ' || m.first_task
+	    m.problem, NULL::text, m.advice || '. To see the first', 'payonce show ' || m.first_task,
+	    m.first_task
 	  FROM payonce.missing_providers() m;
 
 	-- Releases up to 0.6.0 wrote only the note.
@@ -115,7 +119,8 @@ BEGIN
 	    CASE WHEN EXISTS (SELECT FROM payonce.store_prefix p
 		    WHERE p.other IS NOT NULL AND NOT p.has_stored)
 		THEN 'give the store a prefix that no other installation has marked, then'
-		ELSE 'correct the store''s address, region, key or quota, then' END, 'payonce reload'
+		ELSE 'correct the store''s address, region, key or quota, then' END, 'payonce reload',
+	    min(t.id)
 	  FROM payonce.generation_task t
 	 WHERE t.status IN ('RUNNING', 'SUBMITTED') AND t.progress_note IS NOT NULL
 	   AND coalesce(t.progress_code = 'store_failed', t.progress_note LIKE 'waits for the store: %')
@@ -129,7 +134,7 @@ BEGIN
 	    'the database is a copy that is older than the receipts that are kept',
 	    'Because of receipt_retention, nobody knows what was paid since the copy was made.',
 	    'park what may have been paid, or add --unsent if nothing was',
-	    'payonce waive removed-receipts --note WHY'
+	    'payonce waive removed-receipts --note WHY', NULL::bigint
 	  FROM payonce.awaited a WHERE a.owner = 'removed-receipts';
 
 	RETURN QUERY SELECT 'awaited', a.owner, NOT a.is_applying, a.noted_at, NULL::bigint,
@@ -139,7 +144,7 @@ BEGIN
 		ELSE 'start payonced there. If no commit was lost, you may instead add --unsent to '
 		    'this command, which then parks nothing. If the host is gone for good' END,
 	    CASE WHEN NOT a.is_applying
-		THEN format('payonce waive %s --note WHY', payonce.shell_word(a.owner)) END
+		THEN format('payonce waive %s --note WHY', payonce.shell_word(a.owner)) END, NULL::bigint
 	  FROM payonce.awaited_status a
 	 WHERE a.owner <> 'removed-receipts';
 
@@ -151,9 +156,10 @@ BEGIN
 		|| array_to_string((array_agg(j.id ORDER BY j.id))[:20], ', ')
 		|| CASE WHEN count(*) > 20 THEN ', and more.' ELSE '.' END,
 	    'let the application repeat each order under its key, which buys nothing twice, or '
-	    'cancel the job. To see the first', 'payonce show --job ' || min(j.id)
-	  FROM (SELECT DISTINCT r.step_of FROM payonce.restored_task r
-		 WHERE r.step_of IS NOT NULL AND r.lacks_input) j(id)
+	    'cancel the job. To see the first', 'payonce show --job ' || min(j.id),
+	    (array_agg(j.task ORDER BY j.id))[1]
+	  FROM (SELECT r.step_of, min(r.task_id) FROM payonce.restored_task r
+		 WHERE r.step_of IS NOT NULL AND r.lacks_input GROUP BY r.step_of) j(id, task)
 	  LEFT JOIN payonce.newest_incarnation i ON true
 	 WHERE CASE WHEN i.noted_at > now() - interval '1 day' OR EXISTS (
 		SELECT FROM payonce.generation_task t
@@ -162,12 +168,51 @@ BEGIN
 	HAVING count(*) > 0;
 END $$;
 
+-- The vendor of a kind, for a sentence.
+CREATE OR REPLACE FUNCTION payonce.vendor_label(p_kind text) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN coalesce((SELECT k.provider FROM payonce.kind k WHERE k.kind = p_kind), 'the provider');
+END $$;
+
+-- How many orders of a kind wait, and a sentence that adds how many steps fell back since then.
+CREATE OR REPLACE FUNCTION payonce.outage_effect(p_kind text, p_since timestamptz,
+    OUT waiting bigint, OUT sentence text)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	v_read		constant int := 300;
+	v_ids		bigint[] := payonce.newest_tasks(p_kind, 'FAILED', v_read);
+	v_failed	bigint;
+	v_fell_back	bigint;
+BEGIN
+	SELECT coalesce(sum(c.pending + c.scheduled), 0) INTO waiting
+	  FROM payonce.count_open() c WHERE c.kind = p_kind;
+	SELECT count(*), count(payonce.fell_back_to(t)) INTO v_failed, v_fell_back
+	  FROM payonce.generation_task t WHERE t.id = ANY (v_ids) AND (t.finished_at >= p_since) IS TRUE;
+	sentence := concat(payonce.count_text(waiting, 'order waits', 'orders wait'),
+	    CASE WHEN v_fell_back > 0 THEN format(', and %s%s fell back',
+		CASE WHEN v_failed = v_read THEN 'at least ' END, v_fell_back) END, '.');
+END $$;
+
+-- The largest amount of the last day that a person has entered far above its estimate.
+CREATE OR REPLACE FUNCTION payonce.suspect_amount(OUT task bigint, OUT sentence text)
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	SELECT p.task_id, format('A person has entered %s %s for task %s; if that is a slip, correct it.',
+	    p.cost_entered, coalesce(p.currency, 'USD'), p.task_id) INTO task, sentence
+	  FROM (SELECT * FROM payonce.past_attempt a ORDER BY a.id DESC LIMIT 2000) p
+	 WHERE p.superseded_at > now() - interval '1 day' AND p.cost_entered > 5 * p.cost_estimated
+	 ORDER BY p.cost_entered DESC LIMIT 1;
+END $$;
+
 -- A person who holds a kind knows of it.  The hold of a batch that is not buying is no finding.
 CREATE OR REPLACE FUNCTION payonce.hold_findings() RETURNS SETOF payonce.finding
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN QUERY SELECT 'held', h.kind, h.reason <> 'operator', h.since, NULL::bigint,
-	    payonce.kind_label(h.kind) || ' is held',
+	RETURN QUERY SELECT 'held', h.kind, h.reason <> 'operator', coalesce(o.since, h.since), e.waiting,
+	    concat(payonce.kind_label(h.kind), ' is held', CASE h.reason
+		WHEN 'breaker' THEN format(', because %s is down', payonce.vendor_label(h.kind)) END),
+	    concat_ws(' ', payonce.outage_text(o, payonce.vendor_label(h.kind)) || '.', e.sentence, s.sentence,
 	    CASE h.reason WHEN 'operator' THEN 'Held by ' || h.detail
 	    ELSE concat_ws(': ', concat('Held',
 		CASE WHEN NOT payonce.is_private() THEN ' by ' || h.by_host END, ' (', h.reason, ')'),
@@ -175,13 +220,14 @@ BEGIN
 		    WHEN 'account' THEN 'the key or the account does not work'
 		    WHEN 'breaker' THEN 'too many submissions in a row got no usable response'
 		    WHEN 'results' THEN 'paid results cannot be downloaded or read' END,
-		h.detail) END,
+		h.detail) END),
 	    CASE
 	    WHEN h.reason = 'account'
 	    THEN 'fix the key or the account; it then resumes by itself, or at once'
 	    WHEN h.reason = 'breaker' AND payonce.needs_release(h)
 	    THEN 'check that the provider has recovered, since one more such response holds it again'
-	    WHEN h.reason = 'breaker' THEN 'it resumes by itself when the provider responds; sooner'
+	    WHEN h.reason = 'breaker' THEN 'it resumes by itself when the provider responds; sooner, '
+		'at the risk of more parked orders'
 	    WHEN h.reason = 'results' THEN 'fix what keeps its paid results from being downloaded or '
 		'read; it then resumes by itself, or at once'
 	    WHEN h.reason = 'budget' AND h.until_at IS DISTINCT FROM 'infinity'
@@ -190,8 +236,14 @@ BEGIN
 	    ELSE 'to resume it' END,
 	    -- A release alone would not end a budget's hold.
 	    CASE WHEN h.reason = 'budget' THEN 'payonce reload'
-		ELSE 'payonce release ' || payonce.shell_word(h.kind) END
-	  FROM payonce.kind_hold h WHERE h.by_host IS DISTINCT FROM 'payonce batch';
+		ELSE 'payonce release ' || payonce.shell_word(h.kind) END, s.task
+	  FROM payonce.kind_hold h
+	  LEFT JOIN payonce.outage o ON h.reason = 'breaker' AND o.kind = h.kind AND o.model = '*'
+	  LEFT JOIN LATERAL (SELECT * FROM payonce.outage_effect(h.kind, coalesce(o.since, h.since))
+		WHERE h.reason = 'breaker' OFFSET 0) e ON true
+	  LEFT JOIN LATERAL (SELECT * FROM payonce.suspect_amount()
+		WHERE h.reason = 'budget' OFFSET 0) s ON true
+	 WHERE h.by_host IS DISTINCT FROM 'payonce batch';
 END $$;
 
 -- Tasks that a standing decision will buy again are no alarm.
@@ -201,7 +253,7 @@ BEGIN
 	RETURN QUERY SELECT 'parked', NULL::text, a.is_alarm, p.since, p.tasks,
 	    payonce.count_text(p.tasks, 'task waits', 'tasks wait')
 		|| CASE WHEN a.is_alarm THEN ' for a person' ELSE ' to be bought again' END,
-	    NULL::text, 'see why, and decide', 'payonce parked'
+	    NULL::text, 'see why, and decide', 'payonce parked', NULL::bigint
 	  FROM (SELECT count(*) AS tasks, min(s.parked_at) AS since, array_agg(s.id) AS ids
 		  FROM (SELECT t.id, t.parked_at FROM payonce.generation_task t
 			 WHERE t.status = 'OUTCOME_UNKNOWN' AND NOT payonce.is_carrier(t.provider)
@@ -230,15 +282,16 @@ END $$;
 CREATE OR REPLACE FUNCTION payonce.outage_findings() RETURNS SETOF payonce.finding
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN QUERY SELECT DISTINCT ON (o.kind) 'vendor', o.kind, true, o.since, NULL::bigint,
+	RETURN QUERY SELECT DISTINCT ON (o.kind) 'vendor', o.kind, true, o.since, e.waiting,
 	    format(CASE o.class WHEN 'unsent' THEN 'no order of kind %s can be sent'
 		ELSE 'the vendor takes no order of kind %s' END, payonce.kind_label(o.kind)),
-	    concat('Model ' || nullif(o.model, '') || ': ', payonce.outage_text(o), ': ' || left(o.detail, 300)),
+	    concat('Model ' || nullif(o.model, '') || ': ', payonce.outage_text(o, payonce.vendor_label(o.kind)),
+		'. ', e.sentence, ' The latest error: ' || left(o.detail, 300)),
 	    CASE o.class WHEN 'unsent' THEN 'read the log of payonced'
 		ELSE 'check the vendor''s status and account, and the network' END
-		|| '; payonce keeps trying, and buys nothing twice. To see what waits',
-	    'payonce list --kind ' || payonce.shell_word(payonce.configured_kind(o.kind))
-	  FROM payonce.outage o
+		|| '; payonce keeps trying, resumes by itself, and buys nothing twice. To see what waits',
+	    'payonce list --kind ' || payonce.shell_word(payonce.configured_kind(o.kind)), NULL::bigint
+	  FROM payonce.outage o, payonce.outage_effect(o.kind, o.since) e
 	 WHERE o.model <> '*' AND payonce.is_recent(o.last_at)
 	   AND o.last_at >= o.since + (payonce.health_rules()).finding_after
 	   AND EXISTS (SELECT FROM payonce.alive_hosts() h WHERE h.kinds ? o.kind)
@@ -272,11 +325,18 @@ BEGIN
 	    concat('Task ' || r.task || ': ', left(r.error, 300)),
 	    'check the vendor''s status and account, and the network; payonce keeps trying, and '
 	    'buys nothing twice. To see what waits',
-	    'payonce list --kind ' || payonce.shell_word(payonce.configured_kind(r.kind))
+	    'payonce list --kind ' || payonce.shell_word(payonce.configured_kind(r.kind)), r.task
 	  FROM trouble r
 	 WHERE EXISTS (SELECT FROM payonce.alive_hosts() h WHERE h.kinds ? r.kind)
 	   AND (r.request <> 'look-up' OR r.kind NOT IN (SELECT h.kind FROM payonce.kind_hold h))
 	   AND NOT payonce.has_worked(r.kind, r.request, r.latest);
+END $$;
+
+-- The advice to retry failures like this one, unless that is refused, as after a fallback.
+CREATE OR REPLACE FUNCTION payonce.retry_clause(p_task bigint) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN CASE WHEN payonce.can_retry(p_task) THEN ', and retry them' ELSE '' END;
 END $$;
 
 -- Steps of the last hour that have expired in a row.  One that is sent between them breaks the row,
@@ -290,8 +350,8 @@ BEGIN
 	    CASE l.expiry_cause
 		WHEN 'backlog' THEN 'raise the kind''s concurrency, or the steps'' start_within'
 		WHEN 'rate_limit' THEN 'ask the vendor for a higher rate limit, or raise the steps'' start_within'
-		ELSE 'remove the cause, and retry them' END || '. To see the latest',
-	    'payonce show ' || l.id
+		ELSE 'remove the cause' || payonce.retry_clause(l.id) END || '. To see the latest',
+	    'payonce show ' || l.id, l.id
 	  FROM payonce.kind k, LATERAL (SELECT max(n) FROM unnest(
 		payonce.newest_tasks(k.kind, 'SUCCEEDED', 1) || payonce.newest_tasks(k.kind, 'SUBMITTED', 1)) n) w(worked),
 	       LATERAL (SELECT count(*) AS tasks, min(t.finished_at) AS since, max(t.id) AS latest
@@ -305,9 +365,9 @@ BEGIN
 		UNION ALL SELECT f.subject FROM payonce.outage_findings() f);
 END $$;
 
--- The failures of the last hour since a kind's newest success, without those that the order
--- itself or a person has caused.
-CREATE OR REPLACE FUNCTION payonce.recent_failures(p_kind text) RETURNS bigint[]
+-- The failures of the last hour since a kind's newest success, without those that a person has
+-- caused.  p_is_input selects either those for the order's input or content, or the others.
+CREATE OR REPLACE FUNCTION payonce.recent_failures(p_kind text, p_is_input boolean) RETURNS bigint[]
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	v_success bigint := coalesce((payonce.newest_tasks(p_kind, 'SUCCEEDED', 1))[1], 0);
@@ -320,33 +380,79 @@ BEGIN
 	    WHERE t.id = ANY (v_ids) AND CASE
 		WHEN t.id < v_success OR t.finished_at < now() - interval '1 hour' THEN false
 		WHEN t.reason IN ('resolved', 'expired', 'not_tried', 'order_lost', 'taken_back') THEN false
-		ELSE payonce.failed_cause(t) NOT IN ('moderated', 'request', 'canceled') END
+		WHEN t.cancel_requested_at IS NOT NULL THEN false
+		ELSE (payonce.failed_cause(t) IN ('moderated', 'request')) = p_is_input END
 	    ORDER BY t.id);
 END $$;
 
--- Five orders in a row have failed.  A failure often comes sooner than a success, so an order
--- that is still under way between them breaks the row.
+-- The rows of those failures.  A failure often comes sooner than a success, so an order that is
+-- still under way between them breaks the row.  A client's own name is the customer of the orders
+-- that name none.
+CREATE OR REPLACE FUNCTION payonce.failure_rows(p_kind text, p_is_input boolean)
+RETURNS TABLE (tasks bigint, since timestamptz, latest bigint, has_one_customer boolean)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	v_ids	bigint[] := payonce.recent_failures(p_kind, p_is_input);
+BEGIN
+	IF v_ids = '{}' THEN
+		RETURN;
+	END IF;
+	RETURN QUERY SELECT count(*), min(t.finished_at), max(t.id),
+	    count(c.named) = count(*) AND count(DISTINCT c.named) = 1
+	  FROM unnest(v_ids) f(id)
+	  JOIN payonce.generation_task t USING (id),
+	       LATERAL (SELECT nullif(t.customer, payonce.event_client(t.id, t.dedupe_key))) c(named),
+	       LATERAL (SELECT max(o.id) FROM payonce.generation_task o
+		 WHERE o.kind = p_kind AND o.status IN ('RUNNING', 'SUBMITTED')
+		   AND o.id + 0 < t.id) b(open_before)
+	 GROUP BY b.open_before;
+END $$;
+
+-- Five orders in a row have failed, or ten for their input or content.  One customer may well send
+-- ten bad inputs, but those of several point to the application or the vendor.
 CREATE OR REPLACE FUNCTION payonce.failure_findings() RETURNS SETOF payonce.finding
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN QUERY SELECT 'failing', k.kind, true, s.since, s.tasks,
-	    format('%s orders of kind %s have failed in a row', s.tasks, payonce.kind_label(k.kind)),
+	RETURN QUERY SELECT r.code, k.kind, true, s.since, s.tasks,
+	    format('%s orders of kind %s have failed in a row%s', s.tasks, payonce.kind_label(k.kind),
+		CASE WHEN r.is_input THEN ', for their input or content' END),
 	    format('Task %s: %s', l.id, left(coalesce(payonce.error_text(l), l.reason), 300)),
-	    'fix the cause, and retry them. To see the latest', 'payonce show ' || l.id
-	  FROM payonce.kind k, LATERAL (
-		SELECT count(*) AS tasks, min(t.finished_at) AS since, max(t.id) AS latest
-		  FROM unnest(payonce.recent_failures(k.kind)) f(id)
-		  JOIN payonce.generation_task t USING (id), LATERAL (
-			SELECT max(o.id) FROM payonce.generation_task o
-			 WHERE o.kind = k.kind AND o.status IN ('RUNNING', 'SUBMITTED')
-			   AND o.id + 0 < t.id) b(open_before)
-		 GROUP BY b.open_before HAVING count(*) >= 5 ORDER BY 3 DESC LIMIT 1) s
+	    CASE WHEN r.is_input
+		THEN 'check whether a release of the application, or a change at the vendor, has broken '
+		    'the requests; such failures may be billed'
+		ELSE 'fix the cause' || payonce.retry_clause(l.id) END || '. To see the latest',
+	    'payonce show ' || l.id, l.id
+	  FROM payonce.kind k, (VALUES ('failing', false, 5), ('refused', true, 10)) r(code, is_input, tasks),
+	       LATERAL (SELECT * FROM payonce.failure_rows(k.kind, r.is_input) f
+		WHERE f.tasks >= r.tasks AND NOT (r.is_input AND f.has_one_customer)
+		ORDER BY f.latest DESC LIMIT 1) s
 	  JOIN payonce.generation_task l ON l.id = s.latest;
 
 	RETURN QUERY SELECT 'account_failures', a.kind, false, a.since, a.tasks, a.problem, NULL::text,
 	    'check the account at the vendor'
-		|| CASE WHEN a.command IS NULL THEN '' ELSE ', then order them again' END, a.command
+		|| CASE WHEN a.command IS NULL THEN '' ELSE ', then order them again' END, a.command,
+	    NULL::bigint
 	  FROM payonce.account_failures() a;
+END $$;
+
+-- Tasks whose results a take-back has withheld within a day, and that nobody has ordered again.
+CREATE OR REPLACE FUNCTION payonce.take_back_findings() RETURNS SETOF payonce.finding
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT 'taken_back', NULL::text, true, min(p.at), count(*),
+	    payonce.count_text(count(*), 'task has', 'tasks have')
+		|| ' failed, because a result was taken back',
+	    format('Made from the wrong result: %s%s.',
+		array_to_string((array_agg(concat('task ', t.id, ' (' || t.step || ')') ORDER BY t.id))[:20], ', '),
+		CASE WHEN count(*) > 20 THEN ', and more' END),
+	    'retry each, which pays for it again. To see the first', 'payonce show ' || min(t.id), min(t.id)
+	  FROM (SELECT a.task_id, max(a.superseded_at) FROM payonce.past_attempt a
+		 WHERE a.action = 'taken_back' AND a.superseded_at > now() - interval '1 day'
+		 GROUP BY a.task_id) p(id, at)
+	  JOIN payonce.generation_task t USING (id)
+	 WHERE CASE WHEN t.retried_as IS NULL AND t.purged_at IS NULL
+	    THEN t.step IS NULL OR NOT payonce.is_replaced_step(t.id) END
+	HAVING count(*) > 0;
 END $$;
 
 -- The command that imports the price for which this task waits, or NULL.
@@ -410,7 +516,7 @@ BEGIN
 	    CASE WHEN i.command IS NULL
 		THEN 'if they should go on, change the limit as that says. To see the limits'
 		ELSE 'if the model is new, import the current prices on each host' END,
-	    coalesce(i.command, 'payonce budget')
+	    coalesce(i.command, 'payonce budget'), s.task
 	  FROM (SELECT w.kind, w.wait_cause <> 'limit' OR num_nonnulls(b.customer, b.job_id) = 0
 			AS is_alarm, sum(w.tasks)::bigint AS tasks, min(w.since) AS since,
 		    coalesce(min(w.task) FILTER (WHERE w.wait_cause = 'no_price'), min(w.task)) AS task
@@ -423,7 +529,8 @@ END $$;
 
 -- finding is a code, and subject the kind or host that it is about, or NULL.  A finding that is
 -- no alarm is a notice.  title says what is wrong, cause may add why, and advice leads up to
--- command, which begins with "payonce ".  since and tasks are NULL where nobody knows them.
+-- command, which begins with "payonce ".  since and tasks are NULL where nobody knows them.  task is
+-- one of the tasks that it is about, or NULL.
 CREATE OR REPLACE FUNCTION payonce.findings() RETURNS SETOF payonce.finding
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
@@ -439,6 +546,7 @@ BEGIN
 		UNION ALL SELECT * FROM payonce.vendor_findings()
 		UNION ALL SELECT * FROM payonce.expiry_findings()
 		UNION ALL SELECT * FROM payonce.failure_findings()
+		UNION ALL SELECT * FROM payonce.take_back_findings()
 		UNION ALL SELECT * FROM payonce.limit_findings()
 		UNION ALL SELECT * FROM payonce.parked_findings()) f
 	 ORDER BY NOT f.is_alarm, f.finding, f.subject, f.title;

@@ -48,7 +48,7 @@ async function home() {
 	for (let n = 0; n < 4; n++)
 		await park(`scene ${n}`, "studio");
 	await sees(/^7$/, "nav .count");
-	await sees(/Held kinds\s+1\s+speech.*Oldest wait\s+\d+ s.*speech is held\s+Held by bob: the voice is wrong.*2 more tasks/s);
+	await sees(/Held kinds\s+1\s+speech.*Oldest wait\s+\d+ s.*2 more tasks.*speech is held.*Held by bob: the voice is wrong/s);
 }
 
 async function live() {

@@ -1,6 +1,6 @@
 // stale.mjs - Ann submits forms that were open while Bob changed their subject; see t_support.sh.
 import assert from "node:assert/strict";
-import { bills, enter, fill, fillId, page, park, payonce, picture, reaches, requestOf, sql, text, visit } from "./operator.mjs";
+import { bills, charges, enter, fill, fillId, page, park, payonce, picture, reaches, requestOf, sql, text, visit } from "./operator.mjs";
 
 const column = (task, name) => sql(`SELECT ${name} FROM payonce.generation_task WHERE id = ${task}`);
 const asBob = (task, action, ...more) => payonce("resolve", task, action, ...more, "--actor", "bob", "--note", "by bob");
@@ -118,6 +118,19 @@ async function correction(task) {
 	assert.match(await text(), new RegExp(`1 amount corrected\\s+#${task}`));
 }
 
+async function correctionOfSeveral() {
+	const tasks = [await park("one", "Ivy"), await park("two", "Ivy")];
+	payonce("resolve", ...tasks, "failed", "--cost", "0.30", "--actor", "ann", "--note", "in bulk");
+	await visit("/");
+	await page.click("[data-key=decisions] summary", false);
+	await page.click("[data-key=decisions] button");
+	await fill("note", "a slip");
+	await fill("cost", "0.03");
+	await enter();
+	assert.match(await text(), /2 amounts corrected/);
+	assert.deepEqual(tasks.map((task) => Number(column(task, "cost_actual"))), tasks.map(charges));
+}
+
 // A page would update itself, so its form is copied.
 async function holds() {
 	const copy = (action) => page.ask(`(() => {
@@ -167,6 +180,7 @@ try {
 	await requeueAndCancel(task);
 	await sameIdTwice(task);
 	await correction(task);
+	await correctionOfSeveral();
 	await holds();
 	await retryOfMoreThanWasShown();
 	assert.deepEqual(page.complaints, []);

@@ -42,8 +42,8 @@ def start(customer=None):
     return claim()[0]
 
 
-def send():
-    task = start()
+def send(customer=None):
+    task = start(customer)
     write(task, "mark", cost=1, currency="USD")
     write(task, "record", request_id=f"r{task['id']}", poll_url="http://p/", deadline_s=86400)
     return task
@@ -53,9 +53,9 @@ def succeed(task):
     write(task, "done", result="{}")
 
 
-def fail(count=1, reason="provider_failed", detail="the GPU is on fire"):
+def fail(count=1, reason="provider_failed", detail="the GPU is on fire", customer=None):
     for _ in range(count):
-        write(send(), "fail", reason=reason, detail=detail)
+        write(send(customer), "fail", reason=reason, detail=detail)
 
 
 def report(task, request, error):
@@ -98,6 +98,11 @@ class Hosts(Case):
             VALUES ('ann''s box', 'box', 7, '1', '{}', now() - interval '1 hour')""")
         self.shows("silent_host", r"ann's box \(pid 7\) is silent", refusal="nobody waits for host")
         self.assertEqual(findings(), [])
+
+    def test_a_frozen_host_still_has_its_kinds(self):
+        db.execute("SELECT payonce.enqueue('clip', '{}')")
+        db.execute("UPDATE payonce.host SET seen_at = now() - interval '5 hours'")
+        self.assertEqual(findings(), [("no_host", True), ("silent_host", True)])
 
     def test_an_order_that_no_host_serves(self):
         task = db.execute("SELECT payonce.enqueue('song', '{}')")
@@ -177,10 +182,50 @@ class Failures(Case):
     def test_refused_content_and_bad_input_neither_count_nor_excuse(self):
         fail(4)
         fail(5, detail="moderation_blocked")
-        fail(5, reason="http_422")
+        fail(4, reason="http_422")
         self.assertEqual(findings(), [])
         fail()
         self.assertEqual(findings(), [("failing", True)])
+
+    def test_ten_bad_inputs_in_a_row_until_a_success(self):
+        fail(5, detail="moderation_blocked")
+        fail(4, reason="http_422")
+        self.assertEqual(findings(), [])
+        fail(reason="http_400")
+        self.shows("refused", "10 orders of kind clip have failed in a row, for their input")
+        succeed(send())
+        self.assertEqual(findings(), [])
+
+    def test_but_not_those_of_one_named_customer(self):
+        fail(12, reason="http_422", customer="ann")
+        self.assertEqual(findings(), [])
+        fail(reason="http_422", customer="bob")
+        self.assertEqual(findings(), [("refused", True)])
+
+    def test_a_clients_own_name_is_no_named_customer(self):
+        for n in range(10):
+            job_rig.api("createTask", body={"kind": "clip", "input": {}}, key=str(n), default_customer="shop")
+            (task,) = claim()
+            write(task, "mark", cost=1, currency="USD")
+            write(task, "reject", reason="http_422")
+        self.assertEqual(db.rows("SELECT DISTINCT customer FROM payonce.generation_task"), [{"customer": "shop"}])
+        self.assertEqual(findings(), [("refused", True)])
+
+    def test_a_step_that_a_take_back_has_failed_for_a_day_at_most(self):
+        clip = {"kind": "clip", "input": {"image": {"from": "still", "as": "file"}}}
+        order({"steps": {"still": {"kind": "clip"}, "clip": clip}})
+        (still,) = claim()
+        write(still, "mark", cost=1, currency="USD")
+        write(still, "park", reason="no_answer")
+        db.execute("SELECT payonce.resolve(%s, 'adopt', 'ann', 'x', 'wrong')", still["id"])
+        picture = {"artifacts": [{"path": "/artifacts/1.1/0.png", "type": "image/png"}]}
+        write(claim(expired=True)[0], "done", result=json.dumps(picture))
+        work()
+        db.execute("SELECT payonce.resolve(%s, 'unadopt', 'ann', 'x')", still["id"])
+        db.execute("SELECT payonce.resolve(id, 'adopt', 'ann', 'x', 'right') FROM payonce.parked")
+        self.shows("taken_back", "1 task has failed, because a result was taken back")
+        unguarded("UPDATE payonce.past_attempt SET superseded_at = superseded_at - interval '1 day'")
+        self.assertEqual(findings(), [])
 
     def test_quick_failures_between_slow_orders(self):
         for _ in range(6):

@@ -69,14 +69,14 @@ END $$;
 
 -- A clause that describes the record o, or NULL.  Clients read it, so it lacks the provider's
 -- message, which may repeat another client's prompt.
-CREATE OR REPLACE FUNCTION payonce.outage_text(o payonce.outage) RETURNS text
-LANGUAGE plpgsql STABLE AS $$
+CREATE OR REPLACE FUNCTION payonce.outage_text(o payonce.outage, p_vendor text DEFAULT 'the provider')
+RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN CASE o.class
-	    WHEN 'lost' THEN 'the provider has been failing'
-	    WHEN 'silent' THEN 'the provider has not responded'
-	    WHEN 'refused' THEN 'the provider has been refusing requests'
-	    WHEN 'unreached' THEN 'the provider has been unreachable'
+	    WHEN 'lost' THEN p_vendor || ' has been failing'
+	    WHEN 'silent' THEN p_vendor || ' has not responded'
+	    WHEN 'refused' THEN p_vendor || ' has been refusing requests'
+	    WHEN 'unreached' THEN p_vendor || ' has been unreachable'
 	    WHEN 'unsent' THEN 'the service has been unable to send requests' END
 	    || concat(' since ' || to_char(o.since AT TIME ZONE 'UTC', CASE
 		WHEN o.since > now() - interval '12 hours' THEN 'HH24:MI:SS "UTC"'

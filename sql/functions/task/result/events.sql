@@ -153,7 +153,7 @@ BEGIN
 	    coalesce(payonce.combined_status(array_agg(DISTINCT j.effective_status)),
 		'SUCCEEDED') AS status,
 	    count(*) FILTER (WHERE t.status = 'SUCCEEDED') AS succeeded,
-	    count(*) FILTER (WHERE t.status = 'FAILED') AS failed,
+	    count(*) FILTER (WHERE t.status = 'FAILED' AND j.is_counted) AS failed,
 	    count(*) FILTER (WHERE j.effective_status = 'CANCELED') AS canceled,
 	    nullif(count(*) FILTER (WHERE t.status = 'OUTCOME_UNKNOWN'), 0) AS parked,
 	    -- A batch may have too many results to read at a commit.
