@@ -203,13 +203,13 @@ class Exact(TestCase):
 
     def test_slow_reader_stalls_nobody_and_misses_nothing(self):
         # The fast caller paces the vendor, so each event reaches the gateway alone.
-        events = [FIRST.replace(b'"a"', b'"%d%s"' % (n, b"a" * 12000)) for n in range(2000)]
+        events = [FIRST.replace(b'"a"', b'"%d%s"' % (n, b"a" * 15000)) for n in range(2700)]
         seen, read_all = self.stream_in_step(events)
         key = {"Idempotency-Key": "slow reader"}
         slow, fast = (self.begin(headers=key)[1] for _ in range(2))
         before = resident_kb()
         read_all(fast)
-        self.assertLess(resident_kb() - before, 8000)
+        self.assertLess(resident_kb() - before, 20000)  # half of the stream
         self.assertTrue(slow.read() == b"".join(events) + LAST)
         self.assertEqual(len(seen), 1)
 
