@@ -120,22 +120,26 @@ class Silence(TestCase):
 
 
 class Unreachable(TestCase):
-    def test_a_call_is_refused_after_half_a_minute_and_is_not_bought_later(self):
+    def test_only_a_runs_call_waits_for_more_than_half_a_minute(self):
         waiting = gateway.send("/closed/chat/completions", CHAT, {"idempotency-key": "outline"})
+        of_a_run = gateway.send("/run/laptop/1/closed/chat/completions", CHAT)
         v.wait(lambda: record("closed") == "unreached")
         self.assertEqual(count("closed", "CANCELED"), 0)
         v.sql("UPDATE payonce.outage SET since = since - interval '30 seconds' WHERE kind = 'closed'")
         refusal = v.receive(waiting)
         self.assertEqual(refusal.status, 503)
         self.assertRegex(refusal.body.decode(), "(?s)(?=.*kind_held).*has been unreachable since")
+        tried = v.sql("SELECT last_at FROM payonce.outage WHERE kind = 'closed'")
+        v.wait(lambda: v.sql("SELECT last_at FROM payonce.outage WHERE kind = 'closed'") != tried)
         self.assertEqual(count("closed", "CANCELED"), 1)
-        # Once the pause has ended, the same key tries the vendor again.
+        # The run's call has waited, and the same key tries the vendor again.
+        seen = v.script(OK)
         v.CONF.write_text(v.CONF.read_text().replace(CLOSED, v.VENDOR))
         v.run(v.PAYONCE, "-c", v.CONF, "reload")
-        seen = v.script(OK)
+        self.assertEqual(v.receive(of_a_run).status, 200)
         v.wait(lambda: gateway.call("/closed/chat/completions", CHAT, {"idempotency-key": "outline"}).status == 200)
         v.wait(lambda: not record("closed"))
-        self.assertEqual(len(seen), 1)
+        self.assertEqual(len(seen), 2)
 
 
 class RemovedModels(TestCase):
