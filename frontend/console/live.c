@@ -34,8 +34,8 @@ risk_of_resuming(const char *reason)
 {
 	if (strcmp(reason, "breaker") == 0)
 		return "If the vendor is still down, the next orders may be "
-		    "billed without a result. They are parked, and can no "
-		    "longer fall back.";
+		    "billed without a result. They are then parked, and wait "
+		    "for a person.";
 	if (strcmp(reason, "results") == 0)
 		return "If results still cannot be collected, the next orders "
 		    "are billed and parked.";

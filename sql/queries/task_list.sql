@@ -1,9 +1,8 @@
 -- One page of the tasks that match a filter.  The newest $12 of them are searched
--- for the text $11 and the response id $13, if given.  $14 is for the console,
--- which ignores letter case and has forms.  The text and the id also match the name of a
--- batch's row.  A large input would have to be read whole,
--- so it shows no prompt; a long prompt usually differs
--- from others at its end.
+-- for the text $11 and the response id $13, if given.  Both also match the name of
+-- a batch's row.  $14 is for the console, which ignores letter case and has forms.
+-- A large input would have to be read whole, so it shows no prompt; a long prompt
+-- usually differs from others at its end.
 SELECT id, job_id, kind, status::text AS status, reason, detail, provider,
     model, customer, attempt, requeues, progress, files_host,
     round(progress * 100)::int AS percent, remote_request_id, cost_actual,

@@ -212,16 +212,19 @@ class Fallback(Case):
         def refuse():
             write(send(), "reject", reason="http_422")
 
+        def call(operation):
+            return lambda: api(operation, int(db.execute("SELECT max(id) FROM payonce.job")))
+
         for name, actions, counted in [
             ("waiting", [], "picture"),
             ("unneeded", [work], "picture"),
             ("refused", [refuse], "picture"),
             ("parked", [park], "picture"),
-            ("canceled", [lambda: api("cancelJob", job)], "picture"),
+            ("canceled", [call("cancelJob")], "picture"),
             ("expired", [expire], "spare"),
             ("delivered", [expire, work], "spare"),
             ("both have failed", [expire, refuse], "spare"),
-            ("retried", [expire, refuse, lambda: api("retryJob", job)], "picture"),
+            ("retried", [expire, refuse, call("retryJob")], "picture"),
         ]:
             with self.subTest(name):
                 lose()
