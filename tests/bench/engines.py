@@ -174,7 +174,9 @@ class Payonce(Engine):
     def provider(self, name: str, interval_ms: int) -> str:
         """fal.conf with only the mock's address.  Like the peers, it polls instead of reading a stream."""
         host, seconds = f'{{"127.0.0.1:{self.mock_port}"}}', interval_ms / 1000
-        shipped = (installation.SOURCES / "etc/providers.d/fal.conf").read_text()
+        # An earlier release may not know all keys of this one's file.
+        sources = self.site.build.resolve().parent if self.build != "." else installation.SOURCES
+        shipped = (sources / "etc/providers.d/fal.conf").read_text()
         (self.site.top / f"providers/{name}.conf").write_text(
             shipped.replace("provider fal {\n", f"provider {name} {{\n")
         )
