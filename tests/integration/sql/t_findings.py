@@ -16,7 +16,7 @@ ALIVE = """SELECT payonce.host_seen('a', 'box', 7, '1', '{"clip": 1, "webhook-sh
 def setUpModule():
     global db
     db = job_rig.start()
-    db.execute("UPDATE payonce.kind SET events = NULL, breaker = 3")
+    db.execute("UPDATE payonce.kind SET events = NULL")
 
 
 def payonce(*words):
@@ -68,6 +68,7 @@ class Case(TestCase):
         lose()
         for table in "kind_hold", "outage", "alert", "budget", "host", "spend_day", "spend_total":
             db.execute(f"DELETE FROM payonce.{table}")
+        db.execute("UPDATE payonce.kind SET breaker = 3")
         db.execute(ALIVE)
         self.assertEqual(findings(), [])
 
