@@ -85,19 +85,19 @@ BEGIN
 		ORDER BY t.files_host, t.priority, t.turn, t.id LIMIT 100) o));
 END $$;
 
--- Why the pending call c with the task t is refused although its kind is not held; or NULL.  It
--- tries the provider whenever the pause ends.  A laptop's network comes back, so its calls wait.
-CREATE OR REPLACE FUNCTION payonce.unreached_refusal(c payonce.call, t payonce.generation_task)
+-- Why the pending call c is refused although its task's kind is not held; or NULL.  It tries the
+-- provider whenever the pause ends.  A laptop's network comes back, so its calls wait.
+CREATE OR REPLACE FUNCTION payonce.unreached_refusal(c payonce.call, p_kind text, p_dedupe_key text)
 RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (SELECT format('kind %s is paused: %s. Nothing was sent that costs money. Retry.',
-		t.kind, payonce.outage_text(o))
+		p_kind, payonce.outage_text(o))
 	    FROM payonce.outage o
-	   WHERE o.kind = t.kind AND o.class = 'unreached'
+	   WHERE o.kind = p_kind AND o.class = 'unreached'
 	     AND o.last_at >= o.since + (payonce.health_rules()).refuse_calls_after
 	     AND EXISTS (SELECT FROM payonce.kind_pause p
-		WHERE p.kind = t.kind AND p.reason = 'unreached' AND p.until_at > now())
-	     AND NOT c.is_detached AND payonce.run_of(t.dedupe_key) IS NULL AND NOT payonce.is_private());
+		WHERE p.kind = p_kind AND p.reason = 'unreached' AND p.until_at > now())
+	     AND NOT c.is_detached AND payonce.run_of(p_dedupe_key) IS NULL AND NOT payonce.is_private());
 END $$;
 
 -- Cancels those of these calls that wait for a budget, a hold or an unreachable provider, since nobody
@@ -124,7 +124,8 @@ BEGIN
 		  JOIN payonce.generation_task t ON t.id = c.task_id
 		  LEFT JOIN LATERAL payonce.call_hold(t.kind, c.client) h
 		    ON h.reason IS NOT NULL AND NOT payonce.is_probe(t.id)
-		  LEFT JOIN payonce.unreached_refusal(c, t) u(refusal) ON t.reason IS DISTINCT FROM 'budget'
+		  LEFT JOIN payonce.unreached_refusal(c, t.kind, t.dedupe_key) u(refusal)
+		    ON t.reason IS DISTINCT FROM 'budget'
 		 WHERE c.id = ANY (p_calls) AND (t.status = 'PENDING') IS TRUE
 		   AND CASE WHEN num_nonnulls(h.reason, u.refusal) > 0 OR t.reason = 'budget'
 			THEN NOT payonce.outlasts_hold(c, t.kind) END
