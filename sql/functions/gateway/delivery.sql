@@ -96,7 +96,7 @@ BEGIN
 	   WHERE o.kind = p_kind AND o.class = 'unreached'
 	     AND o.last_at >= o.since + (payonce.health_rules()).refuse_calls_after
 	     AND EXISTS (SELECT FROM payonce.kind_pause p
-		WHERE p.kind = p_kind AND p.reason = 'unreached' AND p.until_at > now())
+		WHERE p.kind = p_kind AND p.reason = o.class AND p.until_at > now())
 	     AND NOT c.is_detached AND payonce.run_of(p_dedupe_key) IS NULL AND NOT payonce.is_private());
 END $$;
 

@@ -350,8 +350,10 @@ START_TEST(test_poll)
 	same("unlisted", _i, v.unlisted, c->unlisted);
 	ck_assert_uint_eq(v.nartifacts, c->nartifacts);
 	if (v.class == POLL_FAILED || v.class == POLL_CANCELED) {
+		/* The one failure with 404 is a model that fal has removed. */
 		(void)snprintf(refusal, sizeof(refusal), "{\"http_status\":"
-		    "%d,\"error\":", c->status);
+		    "%d,%s\"error\":", c->status,
+		    c->status == 404 ? "\"cause\":\"model\"," : "");
 		ck_assert_int_eq(strncmp(v.result, refusal, strlen(refusal)),
 		    0);
 	} else if (v.result != NULL) {
