@@ -140,10 +140,11 @@ BEGIN
 		RETURN NULL;
 	END IF;
 	RETURN coalesce((SELECT format('%s has %s it at %s UTC%s', e.actor,
-		CASE e.action WHEN 'held' THEN 'held' ELSE 'resumed' END,
+		CASE e.action WHEN 'released' THEN 'resumed' ELSE 'held' END,
 		to_char(e.at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS'),
-		CASE e.action WHEN 'held' THEN ': ' || e.detail END)
+		CASE WHEN e.action <> 'released' THEN ': ' || e.detail END)
 	    FROM payonce.kind_event e
-	   WHERE e.kind = p_kind AND e.action = CASE WHEN v_reason IS NULL THEN 'released' ELSE 'held' END
+	   WHERE e.kind = p_kind AND CASE WHEN v_reason IS NULL THEN e.action = 'released'
+		ELSE e.action IN ('held', 'held again') END
 	   ORDER BY e.id DESC LIMIT 1), 'its hold is not the one that was shown');
 END $$;

@@ -118,6 +118,20 @@ class Hosts(Case):
         self.shows("held", "clip is held", is_alarm=False)
         self.assertEqual(findings(), [])
 
+    def test_a_stale_resume_names_the_hold_that_has_come_back(self):
+        def hold(host):
+            db.execute("SELECT payonce.hold_kind(%s, 'clip', 'breaker', %s)", host, f"seen by {host}")
+
+        db.execute("INSERT INTO payonce.outage (kind, last_at) VALUES ('clip', now())")
+        hold("north")
+        shown = db.execute("SELECT payonce.hold_word('clip')")
+        db.execute("SELECT payonce.release_kind('clip', 'ann')")
+        hold("south")
+        resume = "SELECT payonce.switch_shown_hold('clip', %s, 'bob', NULL)"
+        self.assertRegex(db.execute(resume, shown), "^south has held it at .*: seen by south$")
+        self.assertFalse(db.execute(resume, db.execute("SELECT payonce.hold_word('clip')")))
+        self.assertRegex(db.execute(resume, shown), "^bob has resumed it at .* UTC$")
+
     def test_a_parked_task(self):
         write(send(), "park", reason="poll_deadline")
         self.shows("parked", "1 task waits for a person")
