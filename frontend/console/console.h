@@ -143,7 +143,7 @@ void	 kept_free(struct console *);
 struct shown {
 	char		 id[24];
 	char		 attempt[12];
-	char		 seen[24];	/* the event of its last change */
+	char		 seen[24];	/* the time of its last change */
 	char		 word[56];
 	const char	*request_id;	/* that was entered; or NULL */
 };

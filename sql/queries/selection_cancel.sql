@@ -1,4 +1,4 @@
--- Cancels the attempts $2 of the tasks $1, as shown after the events $3, for the person $4.  A task
+-- Cancels the attempts $2 of the tasks $1, as shown after changes at $3, for the person $4.  A task
 -- has a note where more must be said.
 SELECT c.task_id, c.answer IN ('canceled', 'requested', 'parked') AS is_new,
        c.answer = 'repeated' AS is_repeat,

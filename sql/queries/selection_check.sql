@@ -1,4 +1,4 @@
--- Which of the tasks $1, shown at the attempts $2 after the events $3, are still open to the
+-- Which of the tasks $1, shown at the attempts $2 after changes at $3, are still open to the
 -- console's action $4.  The first row has their ids.  The other tasks have a reason.
 WITH s AS (
 	SELECT s.id, s.attempt, t.status, t.attempt AS current_attempt, t.finished_at, c.change,

@@ -1,7 +1,8 @@
 -- forms.sql - refuses a decision if what its form has shown has changed since.
 --
 -- A decision or new evidence can change an attempt and keep its number.  So a form names a task, an
--- attempt, and the event of that attempt's last change, which is 0 if there was none.
+-- attempt, and the time of that attempt's last change, which is 0 if there was none.  An event's
+-- number would not do, since a restored database gives it again.
 
 -- The last event by which a person or evidence has changed this attempt, or a row of nulls.
 CREATE OR REPLACE FUNCTION payonce.last_change(p_task bigint, p_attempt int)
@@ -18,16 +19,23 @@ BEGIN
 	RETURN v_event;
 END $$;
 
--- The word by which a form names this attempt as it is now: "TASK.ATTEMPT" or "TASK.ATTEMPT-EVENT".
+-- The time of an event in microseconds, or NULL.
+CREATE OR REPLACE FUNCTION payonce.event_us(e payonce.task_event) RETURNS bigint
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (extract(epoch FROM e.at) * 1000000)::bigint;
+END $$;
+
+-- The word by which a form names this attempt as it is now: "TASK.ATTEMPT" or "TASK.ATTEMPT-TIME".
 CREATE OR REPLACE FUNCTION payonce.form_word(p_task bigint, p_attempt int) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off
 AS $$
 BEGIN
-	RETURN concat(p_task, '.', p_attempt, '-' || (payonce.last_change(p_task, p_attempt)).id);
+	RETURN concat(p_task, '.', p_attempt, '-' || payonce.event_us(payonce.last_change(p_task, p_attempt)));
 END $$;
 
--- Says who has changed this attempt since the event p_seen, and how; NULL if nobody has.
+-- Says who has changed this attempt since the time p_seen, and how; NULL if nobody has.
 -- is_decision is true if a person has thereby ended its parking.
 CREATE OR REPLACE FUNCTION payonce.change_since(p_task bigint, p_attempt int, p_seen bigint,
     OUT change text, OUT is_decision boolean)
@@ -36,8 +44,15 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER
 AS $$
 DECLARE
 	e	payonce.task_event := payonce.last_change(p_task, p_attempt);
+	v_us	bigint := coalesce(payonce.event_us(e), 0);
 BEGIN
-	IF coalesce(e.id, 0) <= p_seen THEN
+	IF v_us = p_seen THEN
+		RETURN;
+	END IF;
+	-- A restore may have lost the change that was shown.
+	IF v_us < p_seen THEN
+		change := 'it is no longer as it was shown';
+		is_decision := false;
 		RETURN;
 	END IF;
 	is_decision := e.reason IN ('resolved_requeue', 'resolved_adopt', 'resolved_failed',

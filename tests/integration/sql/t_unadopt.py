@@ -274,6 +274,40 @@ class Refusals(Case):
                     db.execute("ROLLBACK")
 
 
+class Forms(Case):
+    def take_back_shown(self, word):
+        """Returns the refusal, as the console's form would get it."""
+        query = "SELECT refusal FROM payonce.resolve_shown(%s, 1, %s, 'unadopt', 'bob', 'a test', NULL, false, NULL)"
+        return db.execute(query, self.first, word.partition("-")[2])
+
+    def test_one_from_before_a_restore_takes_no_other_id_back(self):
+        self.adopt_wrongly()
+        resolve(self.first, "unadopt")
+        word = f"SELECT payonce.form_word({self.first}, 1)"
+        last_event = db.execute("SELECT max(id) FROM payonce.task_event")
+        db.execute("BEGIN")
+        resolve(self.first, "adopt", "of carl")
+        shown = db.execute(word)
+        db.execute("ROLLBACK")
+        # A restored database gives the numbers of lost events again.
+        db.execute("SELECT setval('payonce.task_event_id_seq', %s)", last_event)
+        resolve(self.first, "adopt", "her own")
+        self.assertRegex(self.take_back_shown(shown) or "", "^ann already asked the provider")
+        self.assertEqual(row(self.first)["remote_request_id"], "her own")
+        self.assertFalse(self.take_back_shown(db.execute(word)))
+        self.assertIsNone(row(self.first)["remote_request_id"])
+
+    def test_nor_the_id_that_a_lost_decision_had_replaced(self):
+        self.adopt_wrongly()
+        db.execute("BEGIN")
+        resolve(self.first, "unadopt")
+        resolve(self.first, "adopt", "of carl")
+        shown = db.execute("SELECT payonce.form_word(%s, 1)", self.first)
+        db.execute("ROLLBACK")
+        self.assertEqual(self.take_back_shown(shown), "it is no longer as it was shown")
+        self.assertEqual(row(self.first)["remote_request_id"], "of bob")
+
+
 if __name__ == "__main__":
     testcase.restart_under("with-pg")
     unittest.main()
