@@ -40,7 +40,7 @@ enum receipt_class {
 	RECEIPT_UNSENT,		/* proof that no byte of the request left */
 	RECEIPT_SUBMITTED,	/* request_id is set */
 	RECEIPT_RESULT,		/* a sync provider's answer: result is set */
-	RECEIPT_REJECTED,	/* the provider refused: nothing is billed */
+	RECEIPT_REJECTED,	/* refused for free; result may say why */
 	RECEIPT_THROTTLED,
 	RECEIPT_ACCOUNT,
 	RECEIPT_UNKNOWN,	/* sent, no usable answer */

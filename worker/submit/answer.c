@@ -183,6 +183,9 @@ submit_fill_facts(struct submit *s, enum receipt_class class,
 	    reason != NULL ? reason : "");
 	f->reason = s->reason[0] != '\0' ? s->reason : NULL;
 	f->http_status = s->call.status;
+	/* The task's cause, and so its fallback, depends on the response. */
+	if (class == RECEIPT_REJECTED)
+		f->result = v->refusal;
 	if (class != RECEIPT_SUBMITTED && class != RECEIPT_RESULT)
 		return;
 	f->request_id = v->request_id;

@@ -117,6 +117,7 @@ BEGIN
 	WHEN 'reject' THEN
 		t := payonce.without_request(t);
 		t.status := 'FAILED';
+		t.result := payonce.safe_jsonb(r.result);
 		t.cost_actual := 0;
 	WHEN 'unmark' THEN
 		t := payonce.release_attempt(t, 'receipt', p_host, t.cancel_requested_at IS NULL);

@@ -150,6 +150,13 @@ class RemovedModels(TestCase):
                 first, second = pair(f"no_{like}")
                 self.assertEqual((first["cause"], second["status"]), ("model", "SUCCEEDED"))
 
+    def test_the_receipt_has_the_cause_for_a_host_that_dies(self):
+        v.script(beside_spare((404, v.JSON, b'{"detail": "Application \xff not found"}')))
+        first, _ = pair("no_fal_direct")
+        path = v.wait(lambda: next(v.SANDBOX.glob(f"**/receipts/2*/{first['id']}.1"), None))
+        outcome = [line for line in map(json.loads, path.read_text().splitlines()) if "class" in line][-1]
+        self.assertEqual((outcome["class"], json.loads(outcome["result"])["cause"]), ("rejected", "model"))
+
     def test_five_in_a_row_are_a_finding(self):
         v.script((404, v.JSON, REMOVED["fal"][1]))
         enqueue("no_fal", 5)

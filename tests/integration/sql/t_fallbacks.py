@@ -434,6 +434,18 @@ class LostCommits(Case):
                 write(spare, "release", reason="mark_lost")
                 self.assertEqual(ends(job)["spare"], "not_tried")
 
+    def test_the_receipt_of_a_refusal_keeps_its_cause(self):
+        for reason, result, expected in (
+            ("http_404", {"cause": "model"}, ["spare", "film"]),
+            ("http_404", {"error": {}}, []),
+            ("http_403", {"error": {"code": "moderation_blocked"}}, []),
+        ):
+            with self.subTest(reason, result=result):
+                lose()
+                order()
+                job_rig.apply(job_rig.receipt(send(), "rejected", reason=reason, result=json.dumps(result)))
+                self.assertEqual(bought(), expected)
+
     def test_nothing_expires_behind_the_barrier(self):
         job = order()
         self.addCleanup(db.execute, "UPDATE payonce.incarnation SET lifted_at = now()")
