@@ -501,6 +501,18 @@ class TasksAfterAPair(Case):
         late = self.follow(first, "enqueue")
         self.assertEqual((len(work()), self.state(late)), (2, "CANCELED parent_failed"))
 
+    def test_it_waits_for_a_fallback_that_a_restore_had_lost(self):
+        order({"steps": self.STEPS})
+        first = send()
+        lose()
+        replay(first)
+        task = self.follow(first["id"])
+        for _ in range(2):
+            order({"steps": self.STEPS})
+        write(claim(expired=True)[0], "fail", **FREE)
+        self.assertEqual(self.state(task), "WAITING")
+        self.assertEqual([json.loads(bill["order_json"]).get("step") for bill in work()], ["spare", None])
+
     def test_it_goes_on_without_an_optional_step_or_pair(self):
         optional = {"picture": PICTURE | {"optional": True}}
         for steps in optional, self.STEPS | optional:

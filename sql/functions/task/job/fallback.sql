@@ -95,6 +95,25 @@ BEGIN
 	   AND (p_within_s IS NOT NULL OR t.fallback_for IS DISTINCT FROM p_first);
 END $$;
 
+-- Makes the tasks that wait for the step p_first wait for its fallback too.  They were ordered
+-- while that step was restored, and its job had not been repeated.
+CREATE OR REPLACE FUNCTION payonce.extend_to_fallback(p_first bigint, p_fallback bigint) RETURNS void
+LANGUAGE plpgsql
+    SET enable_seqscan = off
+AS $$
+DECLARE
+	v_dep	payonce.task_dep;
+BEGIN
+	FOR v_dep IN SELECT * FROM payonce.task_dep d WHERE d.parent = p_first ORDER BY d.child LOOP
+		UPDATE payonce.generation_task t SET parent_count = t.parent_count + 1
+		 WHERE t.id = v_dep.child AND (t.step IS NULL AND t.status = 'WAITING') IS TRUE
+		   AND NOT EXISTS (SELECT FROM payonce.task_dep d
+			WHERE d.child = v_dep.child AND d.parent = p_fallback);
+		CONTINUE WHEN NOT FOUND;
+		INSERT INTO payonce.task_dep (child, parent, ord) VALUES (v_dep.child, p_fallback, v_dep.ord);
+	END LOOP;
+END $$;
+
 -- Why the fallback of the ended step t is not tried; NULL if it is.
 CREATE OR REPLACE FUNCTION payonce.fallback_refusal(t payonce.generation_task) RETURNS text
 LANGUAGE plpgsql STABLE AS $$

@@ -247,6 +247,9 @@ BEGIN
 		IF NOT p_is_dry AND spec ?| '{start_within,fallback_for}' THEN
 			PERFORM payonce.set_fallback(task_id, (spec->'start_within')::int, spec->>'fallback_for');
 		END IF;
+		IF NOT p_is_dry AND spec ? 'fallback_for' AND (is_new OR v_found.is_restored) THEN
+			PERFORM payonce.extend_to_fallback((v_ids->>(spec->>'fallback_for'))::bigint, task_id);
+		END IF;
 		v_digests := v_digests || jsonb_build_object(step_name, v_digest);
 		IF v_is_signed THEN
 			v_unsigned_steps := v_unsigned_steps || jsonb_build_object(step_name, v_unsigned);
