@@ -4,7 +4,7 @@ import json
 import unittest
 
 from harness import job_rig, testcase
-from harness.job_rig import api, claim, events, lose, write
+from harness.job_rig import api, claim, events, lose, replay, write
 from harness.testcase import TestCase
 
 ALIVE = """SELECT payonce.host_seen('a', 'box', 7, '1', '{"clip": 1, "spare": 1, "webhook-shop": 1}', 0, '{}', false, 3600)"""
@@ -244,6 +244,32 @@ class Silence(Case):
 
     def test_long_generations(self):
         self.usual(30)
+        tasks = [send() for _ in range(3)]
+        self.assertEqual((self.report(tasks, 110), self.report(tasks, 130)), (0, 3))
+
+    def test_a_request_that_was_recovered_says_nothing_about_the_usual_wait(self):
+        def adopt(task):
+            lost(task)
+            db.execute("SELECT payonce.resolve(%s, 'adopt', 'ann', 'seen', request_id => 'entered')", task["id"])
+
+        def look_up(task):
+            write(task, "expire")
+            write(claim(expired=True)[0], "record", request_id="found", deadline_s=60)
+
+        self.usual(2)
+        for recover in look_up, adopt, replay:
+            task = send()
+            age(task, "submit_started_at", "5 minutes")
+            recover(task)
+            claim(expired=True)
+        self.assertEqual((self.report([send() for _ in range(3)], 21), held()), (3, "breaker"))
+
+    def test_a_slow_acceptance_does(self):
+        task = send()
+        age(task, "submit_started_at", "30 seconds")
+        write(task, "record", request_id="slow", deadline_s=60)
+        write(task, "expire")
+        claim(expired=True)
         tasks = [send() for _ in range(3)]
         self.assertEqual((self.report(tasks, 110), self.report(tasks, 130)), (0, 3))
 

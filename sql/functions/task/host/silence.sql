@@ -20,19 +20,47 @@ BEGIN
 	    ORDER BY t.kind DESC, t.status DESC, t.id DESC LIMIT p_limit);
 END $$;
 
--- The longest wait among a model's recent requests, and when the kind's latest request with a
--- response was sent.
-CREATE OR REPLACE FUNCTION payonce.recent_waits(p_kind text, p_model text, OUT longest interval,
-    OUT latest timestamptz)
+-- The ids of a kind's newest tasks that the provider has accepted.
+CREATE OR REPLACE FUNCTION payonce.accepted_tasks(p_kind text) RETURNS bigint[]
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	v_count	int := (payonce.health_rules()).compared_tasks;
-	v_ids	bigint[] := payonce.newest_tasks(p_kind, 'SUCCEEDED', v_count)
-		    || payonce.newest_tasks(p_kind, 'SUBMITTED', v_count);
 BEGIN
-	SELECT max(coalesce(t.submitted_at, t.result_at) - t.submit_started_at)
-		FILTER (WHERE t.model IS NOT DISTINCT FROM p_model), max(t.submit_started_at)
-	  INTO longest, latest FROM payonce.generation_task t WHERE t.id = ANY (v_ids);
+	RETURN payonce.newest_tasks(p_kind, 'SUCCEEDED', v_count)
+	    || payonce.newest_tasks(p_kind, 'SUBMITTED', v_count);
+END $$;
+
+-- When the latest of those tasks was sent, or NULL.
+CREATE OR REPLACE FUNCTION payonce.last_accepted_at(p_kind text) RETURNS timestamptz
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	v_ids	bigint[] := payonce.accepted_tasks(p_kind);
+BEGIN
+	RETURN (SELECT max(t.submit_started_at) FROM payonce.generation_task t WHERE t.id = ANY (v_ids));
+END $$;
+
+-- Whether the row of this attempt got the response as it arrived.  A receipt, a look-up, a callback
+-- or a person may bring it at any later time.
+CREATE OR REPLACE FUNCTION payonce.has_direct_response(p_task bigint, p_attempt int) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT e.reason IN ('accepted', 'result_saved', 'done') FROM payonce.task_event e
+	    WHERE e.task_id = p_task AND e.attempt = p_attempt
+	      AND (e.reason IN ('result_saved', 'recovered', 'receipt_result', 'receipt_recollected')
+		OR e.to_status IN ('SUBMITTED', 'SUCCEEDED', 'OUTCOME_UNKNOWN'))
+	    ORDER BY e.id LIMIT 1) IS TRUE;
+END $$;
+
+-- The longest wait among a model's recent requests, or NULL.
+CREATE OR REPLACE FUNCTION payonce.longest_wait(p_kind text, p_model text) RETURNS interval
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	v_ids	bigint[] := payonce.accepted_tasks(p_kind);
+BEGIN
+	RETURN (SELECT max(coalesce(t.submitted_at, t.result_at) - t.submit_started_at)
+	    FROM payonce.generation_task t
+	   WHERE t.id = ANY (v_ids) AND t.model IS NOT DISTINCT FROM p_model
+	     AND payonce.has_direct_response(t.id, t.attempt));
 END $$;
 
 -- Those of these silent requests that are overdue, as rows of overdue_request.
@@ -48,8 +76,9 @@ BEGIN
 		 WHERE w.waited > v_rules.silent_after AND t.status = 'RUNNING'
 		   AND payonce.host_of(t.lease_owner) = p_host),
 	usual AS MATERIALIZED (
-		SELECT m.kind, m.model, r.* FROM (SELECT DISTINCT s.kind, s.model FROM silent s) m,
-		       payonce.recent_waits(m.kind, m.model) r)
+		SELECT m.kind, m.model, payonce.longest_wait(m.kind, m.model) AS longest,
+		    payonce.last_accepted_at(m.kind) AS latest
+		  FROM (SELECT DISTINCT s.kind, s.model FROM silent s) m)
 	SELECT s.id, s.lease_token, p_host, now() - s.waited
 	  FROM silent s JOIN usual u ON u.kind = s.kind AND u.model IS NOT DISTINCT FROM s.model
 	 WHERE s.waited > coalesce(v_rules.slower_by * u.longest,
