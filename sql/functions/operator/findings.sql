@@ -352,13 +352,12 @@ BEGIN
 		WHEN 'rate_limit' THEN 'ask the vendor for a higher rate limit, or raise the steps'' start_within'
 		ELSE 'remove the cause' || payonce.retry_clause(l.id) END || '. To see the latest',
 	    'payonce show ' || l.id, l.id
-	  FROM payonce.kind k, LATERAL (SELECT max(n) FROM unnest(
-		payonce.newest_tasks(k.kind, 'SUCCEEDED', 1) || payonce.newest_tasks(k.kind, 'SUBMITTED', 1)) n) w(worked),
+	  FROM payonce.kind k,
 	       LATERAL (SELECT count(*) AS tasks, min(t.finished_at) AS since, max(t.id) AS latest
 		  FROM payonce.generation_task t
 		 WHERE t.id = ANY ((SELECT payonce.newest_tasks(k.kind, 'FAILED', 100))::bigint[])
-		   AND (t.id > coalesce(w.worked, 0) AND t.expiry_cause <> 'customer_limit'
-		   AND t.finished_at > now() - interval '1 hour') IS TRUE) s
+		   AND CASE WHEN t.expiry_cause <> 'customer_limit' THEN t.finished_at > (
+			SELECT greatest(now() - interval '1 hour', payonce.last_accepted_at(k.kind))) END) s
 	  JOIN payonce.generation_task l ON l.id = s.latest
 	 WHERE s.tasks >= (payonce.health_rules()).expiries
 	   AND k.kind NOT IN (SELECT h.kind FROM payonce.kind_hold h

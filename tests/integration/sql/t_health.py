@@ -440,6 +440,18 @@ class Expiries(Case):
         respond(".")
         self.assertEqual(findings(), [])
 
+    def test_the_row_is_in_the_order_of_events_and_not_of_orders(self):
+        """A step that waits for its parent has its turn after newer orders."""
+        steps = [order(fallback=False) for _ in range(6)]
+        db.execute("UPDATE payonce.generation_task SET due = false, run_at = now() + interval '1 hour'")
+        respond(".")
+        for number in steps[1:]:
+            expire(number)
+        self.assertEqual(findings(), ["expiring"])
+        db.execute("UPDATE payonce.generation_task SET due = true WHERE id = %s", steps[0])
+        good(mark(claim()[0]))
+        self.assertEqual(findings(), [])
+
 
 class Lookups(Case):
     def fail_lookup(self, task):
