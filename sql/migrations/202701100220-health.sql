@@ -5,7 +5,7 @@ ALTER TABLE payonce.outage DROP CONSTRAINT outage_pkey,
     ADD COLUMN since timestamptz,		-- NULL: the score has not reached its limit
     ADD COLUMN class text,			-- of the latest bad response
     ADD COLUMN reason text,
-    ADD COLUMN detail text,
+    ADD COLUMN task_id bigint,			-- has its message, which a purge may erase
     ADD COLUMN customer text,			-- if only this one was hit
     ADD COLUMN switched_at timestamptz,		-- the latest hold or release
     ADD COLUMN alerted_at timestamptz,

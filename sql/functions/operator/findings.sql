@@ -286,7 +286,8 @@ BEGIN
 	    format(CASE o.class WHEN 'unsent' THEN 'no order of kind %s can be sent'
 		ELSE 'the vendor takes no order of kind %s' END, payonce.kind_label(o.kind)),
 	    concat('Model ' || nullif(o.model, '') || ': ', payonce.outage_text(o, payonce.vendor_label(o.kind)),
-		'. ', e.sentence, ' The latest error: ' || left(o.detail, 300)),
+		'. ', e.sentence, (SELECT ' The latest error: ' || left(coalesce(t.last_error, t.detail), 300)
+		    FROM payonce.generation_task t WHERE t.id = o.task_id)),
 	    CASE o.class WHEN 'unsent' THEN 'read the log of payonced'
 		ELSE 'check the vendor''s status and account, and the network' END
 		|| '; payonce keeps trying, resumes by itself, and buys nothing twice. To see what waits',

@@ -325,6 +325,14 @@ class FreeRefusals(Case):
         respond(".")
         self.assertEqual(findings(), [])
 
+    def test_the_vendors_message_is_erased_with_its_task(self):
+        self.overload(21)
+        cause = "SELECT cause FROM payonce.findings()"
+        self.assertIn(PAGE, db.execute(cause))
+        db.execute("SELECT payonce.cancel(id) FROM payonce.generation_task")
+        db.execute("SELECT payonce.purge_content(array_agg(id)) FROM payonce.generation_task")
+        self.assertNotIn(PAGE, db.execute(cause) + db.execute("SELECT o::text FROM payonce.outage o"))
+
     def test_a_blip_does_not_become_a_finding_by_age(self):
         respond("rrr")
         let_pass("5 minutes")

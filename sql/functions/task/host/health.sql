@@ -113,7 +113,7 @@ BEGIN
 		o.since := coalesce(o.since, p_since, now());
 	END IF;
 	UPDATE payonce.outage u SET score = o.score, since = o.since, customer = o.customer,
-	       class = p_class, reason = p_reason, detail = p_detail, last_at = now()
+	       class = p_class, reason = p_reason, task_id = t.id, last_at = now()
 	 WHERE u.kind = t.kind AND u.model = v_model;
 	IF o.score = v_limit AND v_model = '*' THEN
 		PERFORM payonce.hold_kind(p_host, t.kind, 'breaker', p_detail);
