@@ -10,7 +10,8 @@ EXTRA_DIST += tests/application/t_shop.py tests/application/t_client_edits.py
 FULL_TESTS += tests/application/t_film.py
 EXTRA_DIST += tests/application/t_film.py
 CI_TESTS += tests/application/t_clients.py tests/application/t_client_calls.py \
-	tests/application/t_client_runtimes.py tests/application/t_client_types.py
+	tests/application/t_client_types.py
+FULL_TESTS += tests/application/t_client_runtimes.py
 EXTRA_DIST += tests/application/t_clients.py tests/application/t_client_calls.py \
 	tests/application/t_client_runtimes.py tests/application/t_client_types.py \
 	tests/application/clients/runtime.mjs tests/application/clients/runtime.py \

@@ -1,12 +1,15 @@
 # tests/preload: unchanged programs that call the vendors' own addresses
 CI_TESTS += tests/preload/t_adopt.py tests/preload/t_settings.py
-CI_TESTS += tests/preload/t_clients.py tests/preload/t_rules.py
+CI_TESTS += tests/preload/t_clients.py
+FULL_TESTS += tests/preload/t_rules.py
 CI_TESTS += tests/preload/t_connections.py
-CI_TESTS += tests/preload/t_bypass.py tests/preload/t_refusals.py
+CI_TESTS += tests/preload/t_bypass.py
+FULL_TESTS += tests/preload/t_refusals.py
 CI_TESTS += tests/preload/t_protect_short.sh
 FULL_TESTS += tests/preload/t_media_jobs.py tests/preload/t_protect.py
 FULL_TESTS += tests/preload/t_all_clients.sh
-CI_TESTS += tests/preload/t_channels.py tests/preload/t_host_advice.py
+CI_TESTS += tests/preload/t_channels.py
+FULL_TESTS += tests/preload/t_host_advice.py
 CI_TESTS += tests/preload/t_uploads_short.sh
 FULL_TESTS += tests/preload/t_uploads.py
 
