@@ -46,6 +46,8 @@ class Noting(BillingHandler):
             if (job and job["project"] == self.headers["OpenAI-Project"] and job["tag"] not in self.server.hidden)
             else []
         )
+        if not url.query and not found:
+            return self.reply(404, {"error": {"message": "not found"}})
         return self.reply(200, {"data": found} if url.query else found[0])
 
 

@@ -85,7 +85,8 @@ class Console:
         return self.page("/confirm", form | {"token": re.search(r'name="token" value="(\w+)"', page)[1]})
 
     def enter_id(self, task, request_id):
-        page = self.confirm({"action": "found", f"found-{task}.1": request_id})
+        field = re.search(rf'name="(found-{task}\.1\b.*?)"', self.page())[1]
+        page = self.confirm({"action": "found", field: request_id})
         assert f"<code>{request_id}</code>" in page, page
         page = self.page("/decide", dict(re.findall(r'type="hidden" name="(.*?)" value="(.*?)"', page), note="seen"))
         assert "1 task decided" in page, page
