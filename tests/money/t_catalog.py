@@ -60,7 +60,10 @@ def finding(kind):
 
 def limited(name, like, more=""):
     # The findings read only a hundred deferred tasks without a customer, and other cases leave theirs.
-    v.sql("SELECT payonce.cancel(id) FROM payonce.generation_task WHERE status = 'PENDING' AND NOT due")
+    # After a reload these are due, or even claimed.
+    unsent = "FROM payonce.generation_task WHERE finished_at IS NULL AND submit_started_at IS NULL"
+    v.sql(f"SELECT payonce.cancel(id) {unsent}")
+    v.wait(lambda: v.sql(f"SELECT count(*) {unsent}") == "0")
     configure(
         f'budget {name} {{ limit = 5 per = ever of = {{"kind:{name}"}} }}\n',
         v.kind(name, like, f"/{name}", f"find {{ url = {{}} }} cost {{ price = {{}} {more} }}", "models = {'*'}"),

@@ -539,8 +539,10 @@ class Comparisons(Case):
         for job in range(10, 110):
             limit(3, "payonce run", job_id=job)
         db.execute("INSERT INTO payonce.run_spend SELECT generate_series(10, 109), 'USD', 2")
-        rows = db.rows((LIB.parents[1] / "sql/queries/budget_page.sql").read_text())
-        self.assertEqual([row["used"] for row in rows], [100, 0] + [667] * 98)
+        rows = db.rows((LIB.parents[1] / "sql/queries/budget_page.sql").read_text().replace("$1", "NULL"))
+        runs = [(row["used"], row["total"]) for row in rows if row["scope"] == "job"]
+        self.assertEqual(runs, [(100, 101)] + [(667, 101)] * 19)
+        self.assertEqual([row["used"] for row in rows if row["scope"] != "job"], [0])
 
 
 if __name__ == "__main__":
