@@ -209,27 +209,6 @@ class Cap(Case):
         self.go("claude('other')")
         self.assertEqual(maximum(MESSAGES, json.loads(vendor.posts[-1])), 128000)
 
-    def test_what_azure_and_bedrock_are_sent(self) -> None:
-        azure = "/azure_openai/openai/deployments/gpt-4o-mini/chat/completions?api-version="
-        nova, mini = "/bedrock/model/us.amazon.nova-pro-v1%3A0/converse", SOL | {"model": "gpt-4o-mini"}
-        hello, fields = {"messages": [{"role": "user", "content": [{"text": "a"}]}]}, "additionalModelRequestFields"
-        capped: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
-            (azure + "2024-10-21", mini, {"max_tokens": 2000}),
-            (azure + "2024-12-01-preview", mini, {"max_completion_tokens": 2000}),
-            (azure + "2024-12-01-preview", mini | {"data_sources": [{}]}, {}),
-            (nova, hello, {"inferenceConfig": {"maxTokens": 2000}}),
-            (nova, hello | {"inferenceConfig": {"maxTokens": 5000}}, {"inferenceConfig": {"maxTokens": 2000}}),
-            (nova, hello | {fields: {"reasoningConfig": {"type": "enabled"}}}, {}),
-            (nova, hello | {fields: {"thinking": {"budget_tokens": 3000}}}, {}),
-        ]
-        # The mock has no answer in Bedrock's shape.
-        vendor.errors = [(400, {"message": "No."})] * len(capped)
-        (site.top / "program.py").write_text(f"{HEAD}for path, body, _ in {capped!r}: attempt(send, path, body)")
-        account = {"AZURE_OPENAI_API_KEY": "made-up-azure", "AZURE_OPENAI_ENDPOINT": vendor.url}
-        cap, keys = ("--max-output", "2000"), ["AWS_BEARER_TOKEN_BEDROCK"]
-        finish_both(self.start("/usr/bin/python3", "program.py", more=cap, keys=keys, **account))
-        self.assertEqual(list(map(json.loads, vendor.posts)), [body | change for _, body, change in capped])
-
     def test_the_other_bytes_stay(self) -> None:
         start = r' { "messages": [{"content": "\u0000 \ud83d \"max_tokens\": 9 %s"}], "model": "claude-opus-5-5",'
         for text in "", "x" * 20_000_000:
@@ -396,6 +375,31 @@ class Replay(Case):
             vendor.errors = errors
             self.assertRegex(self.go("print(attempt(chat, 'a'))", *more), "^4")
             self.assertRegex(self.go("print(attempt(chat, 'a'))", "--replay-only", status=75), "^424 .*not_recorded")
+
+
+class Vendors(Case):
+    """These run last: Azure's kind stays in the instance, and also has the path /openai/v1."""
+
+    def test_what_azure_and_bedrock_are_sent(self) -> None:
+        azure = "/azure_openai/openai/deployments/gpt-4o-mini/chat/completions?api-version="
+        nova, mini = "/bedrock/model/us.amazon.nova-pro-v1%3A0/converse", SOL | {"model": "gpt-4o-mini"}
+        hello, fields = {"messages": [{"role": "user", "content": [{"text": "a"}]}]}, "additionalModelRequestFields"
+        capped: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
+            (azure + "2024-10-21", mini, {"max_tokens": 2000}),
+            (azure + "2024-12-01-preview", mini, {"max_completion_tokens": 2000}),
+            (azure + "2024-12-01-preview", mini | {"data_sources": [{}]}, {}),
+            (nova, hello, {"inferenceConfig": {"maxTokens": 2000}}),
+            (nova, hello | {"inferenceConfig": {"maxTokens": 5000}}, {"inferenceConfig": {"maxTokens": 2000}}),
+            (nova, hello | {fields: {"reasoningConfig": {"type": "enabled"}}}, {}),
+            (nova, hello | {fields: {"thinking": {"budget_tokens": 3000}}}, {}),
+        ]
+        # The mock has no answer in Bedrock's shape.
+        vendor.errors = [(400, {"message": "No."})] * len(capped)
+        (site.top / "program.py").write_text(f"{HEAD}for path, body, _ in {capped!r}: attempt(send, path, body)")
+        account = {"AZURE_OPENAI_API_KEY": "made-up-azure", "AZURE_OPENAI_ENDPOINT": vendor.url}
+        cap, keys = ("--max-output", "2000"), ["AWS_BEARER_TOKEN_BEDROCK"]
+        finish_both(self.start("/usr/bin/python3", "program.py", more=cap, keys=keys, **account))
+        self.assertEqual(list(map(json.loads, vendor.posts)), [body | change for _, body, change in capped])
 
 
 if __name__ == "__main__":
