@@ -134,8 +134,11 @@ def shop_in_an_outage(m, settings, shop, spare, outage, decision):
         return m.sh(f'{variables} python3 -B -c "import outage, shop; {statement}"')
 
     def buy_despite_an_error(order):
-        """Returns its first step."""
         errors.append((503, {}, "Unavailable"))
+        return buy(order)
+
+    def buy(order):
+        """Returns its first step."""
         run(f"outage.buy('{order}', 'ann', shop.upload('ann', open('photo.png', 'rb').read()), 'an office')")
         return [task for task in m.tasks() if task["step"] == "portrait"][-1]
 
@@ -162,11 +165,13 @@ def shop_in_an_outage(m, settings, shop, spare, outage, decision):
         expire_steps(m)
         same(delivered_step(task), "spare")
         m.sh("payonce release portrait")
+    # A third error in a row would hold the kind, also after a restart.
+    same(delivered_step(buy("healthy")), "portrait")
     m.stop()
     m.configure(settings + decision, kinds={})
     m.start()
     same(delivered_step(buy_despite_an_error("decided")), "portrait")
-    same((len(vendor.bought), len(m.charges())), (1, 2))
+    same((len(vendor.bought), len(m.charges())), (2, 2))
 
 
 @example(r"\Aawait payonce.setCustomerLimit")
