@@ -152,11 +152,6 @@ upgrade(PGconn *conn, size_t *ret_have, char **ret_error)
 		rc = exec_format1(conn, sql_format1_attach, ret_error);
 	if (rc == 0)
 		rc = exec_ok(conn, sql_restore_grants, "grants", ret_error);
-#ifdef PAYONCE_INJECT
-	/* Its trigger must not change the rows that an upgrade updates. */
-	if (rc == 0)
-		rc = exec_ok(conn, sql_strict, "strict.sql", ret_error);
-#endif
 	return rc;
 }
 
@@ -292,6 +287,10 @@ apply_functions(PGconn *conn, char **ret_error)
 	for (f = sql_functions; f->name != NULL; f++)
 		if ((rc = exec_ok(conn, f->text, f->name, ret_error)) != 0)
 			return rc;
+#ifdef PAYONCE_INJECT
+	if ((rc = exec_ok(conn, sql_strict, "strict.sql", ret_error)) != 0)
+		return rc;
+#endif
 	sql = mem_printf("%s;INSERT INTO payonce.function_set (checksum, "
 	    "installed) VALUES ('%s', " INSTALLED_SQL ") ON CONFLICT "
 	    "(checksum) DO UPDATE SET installed = EXCLUDED.installed",

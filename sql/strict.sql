@@ -20,7 +20,6 @@ BEGIN
 	END IF;
 	RETURN NEW;
 END $$;
-REVOKE ALL ON FUNCTION payonce.strict_stamp() FROM PUBLIC;
 
 CREATE OR REPLACE TRIGGER strict_stamp
     BEFORE UPDATE ON payonce.generation_task FOR EACH ROW
